@@ -34,7 +34,9 @@ environment describe. The streams that XPARTITIONS names are summed up in one ro
   OLDEST    the age of the oldest message that is not done
   FINISHED  the estimated size of the stream's messages that all groups are done with;
             the option KEEP deletes them
-  TROUBLE   what needs a look, such as no-consumers, late or paused`,
+  TROUBLE   what needs a look, such as no-consumers, late or paused; deleted-early says
+            that finished messages went before KEEP was over, because room was short
+  SKIPPED   if there are any: messages before the start of all groups, which KEEP leaves`,
 		Example: `  streamd queues
   streamd queues --addr 10.0.0.2:6379 --match 'jobs:*' --count 20`,
 	}
@@ -42,7 +44,7 @@ environment describe. The streams that XPARTITIONS names are summed up in one ro
 	cmd.Flags().IntVar(&count, "count", 0, "only the `N` queues with the largest backlog (default: all)")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of a table")
 	cmd.Flags().BoolVar(&each, "partitions", false, "list each partition instead of their sum")
-	cmd.Flags().BoolVar(&byFinished, "finished", false, "sort by the size of finished messages instead of the backlog")
+	cmd.Flags().BoolVar(&byFinished, "finished", false, "sort by the size of finished and skipped messages instead of the backlog")
 	return probing(cmd, time.Minute, func(c *connect.Conn) error { // there may be very many queues
 		if count < 0 {
 			return cli.Usagef("--count cannot be %d: it must not be negative", count)
@@ -83,6 +85,10 @@ func writeQueues(w io.Writer, list []*queues.Queue) error {
 	if many {
 		head = append([]string{"DB"}, head...)
 	}
+	skips := slices.ContainsFunc(list, func(q *queues.Queue) bool { return q.Number("skipped") > 0 })
+	if skips {
+		head = append(head, "SKIPPED")
+	}
 	t := &cli.Table{}
 	t.Row(head...)
 	for _, q := range list {
@@ -105,17 +111,35 @@ func writeQueues(w io.Writer, list []*queues.Queue) error {
 		if ms := q.Number("oldest-ms"); ms > 0 {
 			oldest = (time.Duration(ms) * time.Millisecond).Truncate(time.Second).String()
 		}
-		finished := "-"
-		if size := q.Number("finished-bytes"); size > 1<<20/10 {
-			finished = cli.Mebibytes(size)
-		} else if size > 0 {
-			finished = "<0.1 MiB"
+		cells = append(cells, oldest, sizeCell(q.Number("finished-bytes")), cmp.Or(strings.Join(q.Troubles(), ","), "-"))
+		if skips {
+			cells = append(cells, skippedCell(q))
 		}
-		cells = append(cells, oldest, finished, cmp.Or(strings.Join(q.Troubles(), ","), "-"))
 		if many {
 			cells = append([]string{strconv.Itoa(q.DB)}, cells...)
 		}
 		t.Row(cells...)
 	}
 	return t.Print(w)
+}
+
+func sizeCell(bytes int64) string {
+	switch {
+	case bytes > 1<<20/10:
+		return cli.Mebibytes(bytes)
+	case bytes > 0:
+		return "<0.1 MiB"
+	}
+	return "-"
+}
+
+func skippedCell(q *queues.Queue) string {
+	size := sizeCell(q.Number("skipped-bytes"))
+	if id, ok := q.Values["skipped-below"].(string); ok {
+		return size + " below " + id
+	}
+	if q.Number("skipped") > 0 {
+		return size + ", see --partitions"
+	}
+	return size
 }

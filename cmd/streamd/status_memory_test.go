@@ -46,6 +46,36 @@ func TestStatusNamesFinishedEntries(t *testing.T) {
 	s.awaitStatus("memory limit", false)
 }
 
+// TestStatusNamesSkippedEntries replaces a group by one at $, and follows the advice.
+func TestStatusNamesSkippedEntries(t *testing.T) {
+	const finding = "entries before the start of all groups take about 6 MiB"
+	s := newDefinedServer(t, "XGROUP CREATE q old 0 MKSTREAM", "XCFGSET q KEEP 1d")
+	s.addLarge("q", 100)
+	s.send("XREADGROUP GROUP old c NOACK STREAMS q >", "XGROUP CREATE q new $", "XGROUP DESTROY q old")
+	s.addLarge("q", 1)
+	s.awaitStatus(finding, false)
+	s.send("CONFIG SET maxmemory 6mb")
+	s.awaitStatus(finding, true)
+	s.awaitStatus("XTRIM key MINID id ACKED", true)
+	_, out, _ := streamd("queues", "--finished", "--count", "10", "--addr", s.Addr)
+	if !strings.Contains(out, "SKIPPED") || !strings.Contains(out, "6.3 MiB below 1-100") {
+		t.Fatal(out)
+	}
+	s.send("XTRIM q MINID 1-100 ACKED")
+	s.awaitStatus(finding, false)
+	if v, err := s.Do("XLEN", "q"); err != nil || v.String() != ":1" {
+		t.Errorf("XLEN answers %v, %v", v, err)
+	}
+}
+
+func TestQueuesShowsEarlyDeletion(t *testing.T) {
+	s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM", "XCFGSET q KEEP 1d MAXLEN 1 OVERFLOW REJECT",
+		"XADD q * f v", "XREADGROUP GROUP g c NOACK STREAMS q >", "XADD q * f v")
+	if _, out, _ := streamd("queues", "--addr", s.Addr); !strings.Contains(out, "deleted-early") {
+		t.Error(out)
+	}
+}
+
 // TestAdviceFreesWaitingLetters tries each cure that `status` names.
 func TestAdviceFreesWaitingLetters(t *testing.T) {
 	const finding = "dead letters wait in their groups"

@@ -156,6 +156,17 @@ func (l List) GroupRules(key, group string, own Values) *GroupRules {
 	return remembered(l.rules.groups, id, r.groupRules)
 }
 
+// SetsRetry reports whether a policy switches RETRY on for a group that the stream at key may get.
+func (l List) SetsRetry(key string) bool {
+	for i := range l.policies {
+		p := &l.policies[i]
+		if v, ok := p.Values.value(Retry); ok && (v.Text == yes || p.Group == "") && p.Applies(key) {
+			return v.Text == yes
+		}
+	}
+	return false
+}
+
 func remembered[R any](known map[string]*R, id []byte, resolve func() *R) *R {
 	r, ok := known[string(id)]
 	if !ok {

@@ -43,6 +43,9 @@ type StreamRules struct {
 	KeepMS  int64
 	// KeepsForever reports whether KEEP is set to forever, so that finished entries are wanted.
 	KeepsForever bool
+	// KeepByPolicy reports whether it is the KEEP of a policy that deletes finished entries. Equal
+	// ignores it.
+	KeepByPolicy bool
 
 	DelayPath, TTLPath, UniquePath field.Path // DelayField, TTLField and UniqueField, parsed
 }
@@ -50,6 +53,7 @@ type StreamRules struct {
 // Equal reports whether r and other are the same rules.
 func (r *StreamRules) Equal(other *StreamRules) bool {
 	rest := *other
+	rest.KeepByPolicy = r.KeepByPolicy
 	rest.DelayPath, rest.TTLPath, rest.UniquePath = r.DelayPath, r.TTLPath, r.UniquePath
 	return *r == rest && r.DelayPath.Equal(other.DelayPath) && r.TTLPath.Equal(other.TTLPath) && r.UniquePath.Equal(other.UniquePath)
 }
@@ -191,6 +195,7 @@ func (r resolver) streamRules() *StreamRules {
 	rules.HasKeep = keep.Text != forever
 	rules.KeepsForever = !rules.HasKeep && (keep.set || keep.from != nil)
 	if rules.HasKeep && !rules.DeleteAcked {
+		rules.KeepByPolicy = keep.from != nil
 		rules.KeepMS = r.number(Keep)
 		rules.DeleteAcked = rules.KeepMS == 0
 	}

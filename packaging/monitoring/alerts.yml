@@ -123,6 +123,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Messages wait for a worker in {{ $value }} groups on {{ $labels.instance }}: streamd queues names them"
+      - alert: StreamdQueueWithoutGroup
+        expr: streamd_streams_without_group{job!=""} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "No worker has started for the jobs of {{ $value }} streams on {{ $labels.instance }}: streamd queues names them"
       - alert: StreamdQueueLate
         expr: streamd_streams_late_groups{job!=""} > 0
         for: 2h # the attempts of RETRY yes take about an hour

@@ -71,6 +71,7 @@ func (q *queue) addPartition(name partitions.Name, part *queue) {
 	q.Unread, q.Held, q.Retry = q.Unread+part.Unread, q.Held+part.Held, q.Retry+part.Retry
 	q.Delayed, q.Dead = q.Delayed+part.Delayed, q.Dead+part.Dead
 	q.FinishedBytes += part.FinishedBytes
+	q.SkippedBytes += part.SkippedBytes
 	q.Warning = cmp.Or(q.Warning, part.Warning)
 	q.Consumers = max(q.Consumers, part.Consumers) // a worker reads all partitions
 	q.OldestMS, q.Paused = max(q.OldestMS, part.OldestMS), q.Paused || part.Paused

@@ -19,6 +19,7 @@ type queue struct {
 	Dead, Consumers  int64
 	OldestMS         int64
 	FinishedBytes    int64 // of the stream
+	SkippedBytes     int64 // of the stream
 	Trouble, Warning string
 	DLQ              string // "" if the group has made no dead letters
 	Rates            *rates // nil: not known
@@ -31,7 +32,7 @@ var troubleWords = map[string]string{
 	"paused": "paused", "late": "falling behind", "no-consumers": "no consumers",
 	"dead-letters": "dead letters", "dead-letters-waiting": "dead letters have no room",
 	"on-hold":     "on hold after a panic",
-	"filters-all": "filters all out", "no-retries": "never retries",
+	"filters-all": "filters all out", "no-retries": "never retries", "no-group": "no worker has started",
 }
 
 // TroubleText returns the queue's trouble in words.
@@ -85,6 +86,7 @@ func (v *visit) askQueues(options ...string) (list []*queue) {
 			DLQ:           text("dlq"),
 			Warning:       text("warning"),
 			FinishedBytes: number("finished-bytes"),
+			SkippedBytes:  number("skipped-bytes"),
 		})
 	}
 	slices.SortFunc(list, byTrouble)

@@ -212,17 +212,21 @@ func TestFullProcessBoundsPendingEntries(t *testing.T) {
 		R => *1[*2["s", *2[…`)
 }
 
+// quotedDump returns the payload of XIMPORT DUMP as a word of a script.
+func (r *rig) quotedDump(key string) string {
+	payload, err := strconv.Unquote(r.answerTo("XIMPORT DUMP " + key))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return `"\x` + strings.ReplaceAll(fmt.Sprintf("% x", payload), " ", `\x`) + `"`
+}
+
 func TestMemoryRulesWaitForLevel6(t *testing.T) {
 	source := newRig(t)
 	source.playLines("G\nXCFGSET s KEEP 1d\nXADD dated IDMP p k DELAY 1d * v 1")
 	r, log := newLeaderAt(t, 5, 5)
 	for _, key := range []string{"s", "dated"} {
-		payload, err := strconv.Unquote(source.answerTo("XIMPORT DUMP " + key))
-		if err != nil {
-			t.Fatal(err)
-		}
-		quoted := `"\x` + strings.ReplaceAll(fmt.Sprintf("% x", payload), " ", `\x`) + `"`
-		r.playLines("XIMPORT RESTORE copy 0 " + quoted + " => -ERR This needs feature level 6…")
+		r.playLines("XIMPORT RESTORE copy 0 " + source.quotedDump(key) + " => -ERR This needs feature level 6…")
 	}
 	r.playLines(`
 		G RETRY yes

@@ -68,7 +68,8 @@ func (ex *Executor) makeParts() {
 		tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, expiry: &ex.expiry,
 	}
 	ex.shedding = shedding{
-		timed: &ex.timed, memory: ex.memory, spill: ex.spill, cursors: map[*shard.Shard]*machine.SpareCursor{},
+		timed: &ex.timed, memory: ex.memory, spill: ex.spill, surveys: map[shortage]*spareSurvey{},
+		early: earlyDeletions{node: node, logger: o.Logger},
 	}
 	ex.sieves = sieves{host: h, meter: &ex.meter, tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, sooner: o.Sooner}
 	ex.slots = slotRules{

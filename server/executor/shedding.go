@@ -6,14 +6,13 @@ import (
 	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/spill"
-	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/shard"
 )
 
 const (
-	// shedSamples is how many streams of a shard are compared to find a large one.
-	shedSamples = 16
+	// Spare data of less than 1/slightShare of the memory limit stays until writes nearly lack room.
+	slightShare = 32
 	// One op sheds 1/shedShare of the memory limit, and at least minShedBytes.
 	shedShare    = 128
 	minShedBytes = 64 << 10
@@ -25,7 +24,7 @@ const (
 )
 
 // shedding is the part of the executor that deletes spare data (machine/spare.go) before a write
-// would be refused. Large streams lose theirs first.
+// would be refused. The streams with the most spare data lose it first.
 type shedding struct {
 	timed  *timedWork
 	memory *memwatch.Watch
@@ -34,8 +33,8 @@ type shedding struct {
 	active     bool // some stream may have spare data
 	behind     bool // the last turn has left work
 	addedBytes int  // since memory was last checked
-	cursors    map[*shard.Shard]*machine.SpareCursor
-	last       spareStream // the stream that was shed last; it competes with the next samples
+	surveys    map[shortage]*spareSurvey
+	early      earlyDeletions
 
 	diskBytes int64         // bytes of bundles that are still to be shed
 	diskAt    time.Duration // uptime from which diskBytes is renewed
@@ -46,16 +45,8 @@ type shortage struct {
 	resident bool // the finished entries of streams without bundles
 	bundled  bool // those of streams with bundles
 	history  bool
-}
-
-// spareStream is a stream with spare data.
-type spareStream struct {
-	shard *shard.Shard // nil: there is no such stream
-	db    int
-	key   string
-
-	finished  bool // it sheds finished entries, not history
-	sizeBytes int64
+	// urgent says that all spare data counts, however little it frees.
+	urgent bool
 }
 
 // review runs at each periodic tick.
@@ -63,7 +54,9 @@ func (s *shedding) review() {
 	s.active = false
 	for _, sh := range s.timed.host.Shards() {
 		s.active = s.active || numSpare(sh) > 0
+		s.early.add(streams.TakeEarlyDeletions(sh.Machine))
 	}
+	s.early.log(s.timed.clock.uptime)
 	wanted, uptime := s.spill.WantedBytes(), s.timed.clock.uptime
 	if wanted == 0 {
 		s.diskBytes = 0
@@ -95,101 +88,63 @@ func (s *shedding) makeRoom() bool {
 	return s.run(true) || s.memory.Used() <= s.memory.Most()
 }
 
-// shortage returns what has to go now. Entries that can move to disk do that instead, until a
-// command is about to be refused.
+// shortage returns what has to leave the memory. Entries that can move to disk do that instead,
+// until a command is about to be refused.
 func (s *shedding) shortage(refuses bool) shortage {
 	if !s.memory.Crowded() {
-		return shortage{bundled: s.diskBytes > 0}
+		return shortage{}
 	}
 	tight, stay := s.memory.Tight(), !s.spill.Spills()
 	return shortage{
 		resident: stay || tight,
-		bundled:  stay || tight && refuses || s.diskBytes > 0,
+		bundled:  stay || tight && refuses,
 		history:  tight,
+		urgent:   refuses || s.memory.Most()-s.memory.Used() < max(s.memory.Most()/shedShare, 2*lookBytes),
 	}
 }
 
 // run sheds for one turn at most, and reports whether work is left.
 func (s *shedding) run(refuses bool) (more bool) {
 	for turn := s.timed.meter.Begin(); !turn.Over(); {
-		need := s.shortage(refuses)
-		if need == (shortage{}) {
+		survey, largest := s.choose(s.shortage(refuses))
+		if survey == nil && s.diskBytes > 0 {
+			survey, largest = s.choose(shortage{bundled: true, urgent: true})
+		}
+		if survey == nil {
 			return false
 		}
-		largest, unlisted := s.choose(need)
-		if largest.shard == nil && !unlisted {
-			return false
-		}
-		if largest.shard != nil && !s.shed(largest) {
+		if largest.shard != nil && !s.shed(survey, largest) {
 			return refuses // the end of the load resumes the work
 		}
 	}
 	return true
 }
 
-// numSpare counts the streams of a shard in which this node may shed.
-func numSpare(sh *shard.Shard) int {
-	if sh.Level < machine.RoomLevel || sh.Dividing() {
-		return 0
+// choose returns the survey for a need, and the stream that it has found, if any. The survey is nil
+// if it expects to find none.
+func (s *shedding) choose(need shortage) (*spareSurvey, spareStream) {
+	if need == (shortage{}) {
+		return nil, spareStream{}
 	}
-	if n := sh.Machine.NumSpare(); n > 0 && sh.TimeCounts() {
-		return n
+	if s.surveys[need] == nil {
+		s.surveys[need] = &spareSurvey{need: need}
 	}
-	return 0
+	x, more := s.surveys[need].choose(s.timed.host.Shards(), s.slightBytes(), s.timed.clock.nowMS)
+	if !more {
+		return nil, x
+	}
+	return s.surveys[need], x
 }
 
-// choose returns the largest of some streams that have what is needed. It unlists the streams that
-// have no spare data at all, and reports whether it has met one.
-func (s *shedding) choose(need shortage) (largest spareStream, unlisted bool) {
-	for _, sh := range s.timed.host.Shards() {
-		listed := numSpare(sh)
-		if listed == 0 {
-			continue
-		}
-		compare := func(db int, o *machine.Object) {
-			if x := spareOf(sh, db, o, need); x.sizeBytes > largest.sizeBytes {
-				largest = x
-			}
-		}
-		if s.last.shard == sh && s.last.db < sh.Machine.Databases() {
-			compare(s.last.db, sh.Machine.StreamAt(s.last.db, []byte(s.last.key)))
-		}
-		if s.cursors[sh] == nil {
-			s.cursors[sh] = &machine.SpareCursor{}
-		}
-		for range min(listed+1, shedSamples) {
-			db, o := s.cursors[sh].Next(sh.Machine)
-			if o != nil && spareOf(sh, db, o, shortage{true, true, true}).sizeBytes == 0 {
-				o.UnlistSpare()
-				unlisted = true
-			}
-			compare(db, o)
-		}
-	}
-	s.last = largest
-	return largest, unlisted
-}
-
-// spareOf describes the stream o, which may be nil. The size is 0 if o has nothing that is needed.
-func spareOf(sh *shard.Shard, db int, o *machine.Object, need shortage) spareStream {
-	if o == nil || sh.Machine.OnHold(o) {
-		return spareStream{}
-	}
-	x := spareStream{shard: sh, db: db, key: o.Key()}
-	bundled := o.Stream.Bundled()
-	x.finished = (bundled && need.bundled || !bundled && need.resident) && streams.KeepsFinished(o)
-	if x.finished {
-		x.sizeBytes = o.Stream.DataBytes()
-	} else if need.history {
-		x.sizeBytes = o.Stream.History().SpareBytes()
-	}
-	return x
-}
+func (s *shedding) slightBytes() int64 { return max(s.memory.Most()/slightShare, minShedBytes) }
 
 // shed proposes one op for a stream. It reports false if the op has to wait for blocks from disk.
-func (s *shedding) shed(x spareStream) bool {
+func (s *shedding) shed(survey *spareSurvey, x spareStream) bool {
 	sh, key := x.shard, []byte(x.key)
 	bytes := max(s.memory.Most()/shedShare, minShedBytes)
+	if !survey.need.urgent {
+		bytes = min(bytes, x.sizeBytes/2+1) // readers without a group may still want the newest entries
+	}
 	sh.Shed = &shard.Shedding{DB: x.db, Key: x.key}
 	if x.finished {
 		sh.Shed.FinishedBytes = bytes
@@ -208,7 +163,7 @@ func (s *shedding) shed(x spareStream) bool {
 	s.diskBytes -= max(onDisk-o.Stream.DiskBytes(), 0)
 	if sh.Shed != nil && !more { // the stream's timed work is paused, so no command must wait for it
 		o.UnlistSpare()
-		s.last = spareStream{}
+		survey.largest = spareStream{}
 	}
 	sh.Shed = nil
 	return true

@@ -44,7 +44,8 @@ func alarms() map[string]alarm {
 				r.t.Error("a snapshot had room on a full disk")
 			}
 		}},
-		"StreamdQueueStalled": {doing("XADD jobs 1500000000000-1 a 1"), doing("XGROUP CREATE jobs g 0")},
+		"StreamdQueueStalled":      {doing("XADD jobs 1500000000000-1 a 1"), doing("XGROUP CREATE jobs g 0")},
+		"StreamdQueueWithoutGroup": {doing("XADD jobs 1500000000000-1 a 1"), doing("XPOLICY SET p MATCH jobs RETRY yes")},
 		"StreamdQueueLate": {doing("XADD jobs 1500000000000-1 a 1"),
 			doing("XGROUP CREATE jobs g 0", "XREADGROUP GROUP g c STREAMS jobs >")},
 		"StreamdLagGrows": {doing("XGROUP CREATE jobs g $ MKSTREAM"), func(r *rig) {

@@ -229,6 +229,9 @@ func nodeMetrics() []metric[*view] {
 				return v.Stats.ExpiredKeys
 			}),
 		},
+		{"streamd_entries_deleted_early_total", counter,
+			"Finished entries that were deleted before KEEP was over, because room was short.",
+			nil, one(func(v *view) int64 { return v.Stats.DeletedEarly })},
 
 		{"streamd_commands_total", counter, "Commands that were carried out.", []string{"command"}, func(v *view, out *values) {
 			v.eachCommand(func(name string, c *session.CommandStats) { out.set(float64(c.Calls), name) })

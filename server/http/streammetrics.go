@@ -185,6 +185,9 @@ func streamMetrics() []metric[*streamSummary] {
 			nil, total(func(all *streamSummary) int64 { return all.Late })},
 		{"streamd_streams_paused_groups", gauge, "Groups with PAUSED yes.",
 			nil, total(func(all *streamSummary) int64 { return all.Paused })},
+		{"streamd_streams_without_group", gauge,
+			"Streams whose entries have waited for a first group for 10 seconds, although a policy sets RETRY.",
+			nil, total(func(all *streamSummary) int64 { return all.Groupless })},
 
 		{"streamd_stream_entries", gauge, "Entries of a stream.", ofStream, each(func(f *shownStream) (float64, bool) {
 			return float64(f.Entries), true

@@ -140,3 +140,21 @@ func TestMetricsAgreeWithQueues(t *testing.T) {
 		})
 	}
 }
+
+func TestJobsWithoutAGroup(t *testing.T) {
+	r := newRig(t)
+	r.do("XPOLICY SET 0 MATCH {j}:log RETRY no", "XPOLICY SET 1 MATCH {j}:* RETRY yes KEEP 1d",
+		"XPOLICY SET 2 MATCH named GROUP workers RETRY yes",
+		"XADD log 1500000000000-0 f v", "XADD {j}:log 1500000000000-0 f v", "XADD {j}:young 4000000000000-0 f v")
+	r.has(r.figures(), "streamd_streams_without_group 0")
+	const many = 3000 // so that most of them are packed
+	for i := range many {
+		r.do(fmt.Sprintf("XADD {j}:%d 1500000000000-0 f v", i))
+	}
+	r.do("XADD named 1-0 f v")
+	r.has(r.figures(), fmt.Sprint("streamd_streams_without_group ", many+1))
+	r.do("XGROUP CREATE named workers 0")
+	r.has(r.figures(), fmt.Sprint("streamd_streams_without_group ", many))
+	r.do("XPOLICY DEL 1")
+	r.has(r.figures(), "streamd_streams_without_group 0")
+}

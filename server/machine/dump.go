@@ -136,6 +136,9 @@ func wholeNeeds(payload []byte) int {
 	if v.Stream.Idmp().Dated() {
 		level = max(level, 6)
 	}
+	if v.Groups.Keeping() != (groups.Keeping{}) {
+		level = max(level, 7)
+	}
 	v.Groups.Ascend(func(g *groups.Group) bool {
 		level = max(level, g.Options().Level())
 		return true

@@ -52,6 +52,8 @@ type StreamTotals struct {
 	Stalled int64 // groups in which a ready entry has waited too long
 	Late    int64 // groups with the trouble late or no-consumers
 	Paused  int64 // paused groups
+
+	Groupless int64 // streams whose jobs wait for a first group
 }
 
 // Add adds the figures of further streams.
@@ -66,6 +68,7 @@ func (t *StreamTotals) Add(o *StreamTotals) {
 	t.Stalled += o.Stalled
 	t.Late += o.Late
 	t.Paused += o.Paused
+	t.Groupless += o.Groupless
 }
 
 // Summary is the result of a question for one range.

@@ -18,6 +18,7 @@ type Stats struct {
 	SweptKeys, SweptFields                   int64 // of those: nobody had asked for them
 	KeyspaceHits, KeyspaceMisses             int64
 	DeliveryTimeouts, DeadLetters            int64 // in groups with options
+	DeletedEarly                             int64 // entries that went before KEEP was over
 	NetIn, NetOut                            int64 // bytes
 	Reads, Writes                            int64 // of sockets
 	QueryLimitClosed, OutputLimitClosed      int64 // connections closed by a buffer limit

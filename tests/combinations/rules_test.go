@@ -110,7 +110,10 @@ func (a *account) overLimit(b *book, it *item) bool {
 
 // outlivesKeep reports whether KEEP was over for a message during the whole step.
 func (a *account) outlivesKeep(b *book, it *item) bool {
-	const firstTimeMS = 1e12 // lower ids are counters
+	const firstTimeMS = 1e12               // lower ids are counters
+	if it.body.field("dlq-stream") != "" { // a policy may spare it
+		return false
+	}
 	keep := b.is.config.option("KEEP")
 	old := b.is.last.MS >= firstTimeMS && it.older(keep, a.nowMS)
 	return a.always(b.was.config, b.is.config, "KEEP", keep) && (keep == "0" || old)

@@ -29,6 +29,7 @@ func (s *server) finishedMemory() (f streams.FinishedMemory) {
 	scale := float64(allBytes) / float64(max(ledBytes, 1))
 	f.Bytes = int64(scale * float64(f.Bytes))
 	f.UnlimitedBytes = int64(scale * float64(f.UnlimitedBytes))
+	f.SkippedBytes = int64(scale * float64(f.SkippedBytes))
 	return f
 }
 
@@ -46,8 +47,14 @@ func checkFinished(s *server, found report) {
 	}
 	if size > least {
 		found(fmt.Sprintf("finished entries take about %d MiB, %d %% of the memory limit", max(size>>20, 1), 100*size/limit),
-			"`streamd queues --finished --count 10` names their streams. Let them go with `XCFGSET key KEEP 1d`, "+
-				"a policy with KEEP, or `streamd work --keep 1d`")
+			"`streamd queues --finished --count 10` names their streams. If nobody needs to read them again, let them "+
+				"go with `XCFGSET key KEEP 1d` or a policy with KEEP; a longer time makes room too")
+	}
+	if short && f.SkippedBytes > least {
+		found(fmt.Sprintf("entries before the start of all groups take about %d MiB, and KEEP does not delete them",
+			max(f.SkippedBytes>>20, 1)),
+			"`streamd queues --finished --count 10` shows them as SKIPPED, with an id. If a former group has finished "+
+				"them, or nobody needs them, send `XTRIM key MINID id ACKED`")
 	}
 }
 

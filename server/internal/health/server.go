@@ -66,8 +66,8 @@ func checkReady(s *server, found report) {
 }
 
 func checkDisk(s *server, found report) {
-	const advice = "enlarge the disk, or shorten streams with `XTRIM` and send `BGREWRITEAOF`; " +
-		"`streamd queues --finished` shows what the option KEEP can free"
+	const advice = "enlarge the disk. Or see with `streamd queues --finished` what the option KEEP can free, and then " +
+		"send `BGREWRITEAOF`. `XTRIM` deletes unread jobs too, unless it has `ACKED`"
 	room, limit := s.disk.FreeBytes, "the disk is full"
 	if s.disk.Bundles > 0 {
 		room, limit = max(room-s.disk.ReserveBytes, 0), "stream-disk-reserve is reached"

@@ -84,7 +84,7 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 		l.acknowledge(id)
 		at.Kind, at.AtMS = machine.XAdd, op.AtMS
 	}
-	first := string(key) == string(op.Key) && fitsAfterAck(at, o, g, id) && at.UseLevel4()
+	first := string(key) == string(op.Key) && fitsAfterAck(m, at, o, g, id) && at.UseLevel4()
 	at.HasRoom = first
 	if first {
 		acknowledge()
@@ -100,7 +100,7 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 // fitsAfterAck reports whether the XADD `add` hits a limit of o now, but is sure to append its
 // entry once g has acknowledged the entry id. In that case the acknowledgement comes first, to free
 // room.
-func fitsAfterAck(add *machine.Op, o *machine.Object, g *groups.Group, id stream.ID) bool {
+func fitsAfterAck(m *machine.Machine, add *machine.Op, o *machine.Object, g *groups.Group, id stream.ID) bool {
 	r := o.Rules
 	if r == nil || r.MaxLen == 0 && r.MaxBytes == 0 && add.Flags&machine.TrimMaxLen == 0 {
 		return false
@@ -113,13 +113,13 @@ func fitsAfterAck(add *machine.Op, o *machine.Object, g *groups.Group, id stream
 		return false
 	}
 	return lacksRoom(o, add.Args, a.replacedID()) == "" ||
-		id != a.replacedID() && goesWithAck(o, g, id) && lacksRoom(o, add.Args, a.replacedID(), id) == ""
+		id != a.replacedID() && goesWithAck(m, add, o, g, id) && lacksRoom(o, add.Args, a.replacedID(), id) == ""
 }
 
 // goesWithAck reports whether the entry id is removed from o when g acknowledges it.
-func goesWithAck(o *machine.Object, g *groups.Group, id stream.ID) bool {
+func goesWithAck(m *machine.Machine, op *machine.Op, o *machine.Object, g *groups.Group, id stream.ID) bool {
 	return o.Stream.IsExpired(id) && !o.Groups.PendingBesides(g, id) ||
-		goesWhenFinished(o, id) && finishes(o, g, id)
+		goesWhenFinished(o, id) && finishes(o, g, id) && (letterKeptUntil(m, o, id) <= op.ClockMS() || !op.UseLevel7())
 }
 
 // finishes reports whether no group needs the entry id once g has acknowledged it.

@@ -40,7 +40,7 @@ func sift(m *machine.Machine, at *machine.Op, key []byte, o *machine.Object) {
 		return
 	}
 	slices.SortFunc(x.unwanted, stream.ID.Compare)
-	dropFiltered(m, at.DB, key, o, slices.Compact(x.unwanted))
+	dropFiltered(m, at, key, o, slices.Compact(x.unwanted))
 }
 
 // filtered is called when a Dealer has ended its work for the group.
@@ -49,7 +49,7 @@ func (l *lifeOf) filtered(d *groups.Dealer) {
 	ids := d.TakeFiltered()
 	l.m.Spend(d.TakeSteps())
 	noteFiltered(l.m, l.o, l.g, ids)
-	dropFiltered(l.m, l.op.DB, l.key, l.o, ids)
+	dropFiltered(l.m, l.op, l.key, l.o, ids)
 }
 
 func noteFiltered(m *machine.Machine, o *machine.Object, g *groups.Group, ids []stream.ID) {
@@ -60,20 +60,22 @@ func noteFiltered(m *machine.Machine, o *machine.Object, g *groups.Group, ids []
 
 // dropFiltered is called when filters have passed over entries. If no group needs such an entry,
 // its name is free, and DELETEACKED removes it.
-func dropFiltered(m *machine.Machine, db int, key []byte, o *machine.Object, ids []stream.ID) {
+func dropFiltered(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, ids []stream.ID) {
 	if len(ids) == 0 {
 		return
 	}
+	db := op.DB
 	m.Event(db, 't', "xfiltered", key)
 	if !o.Surveyed {
 		censusOf(m, db, o) // count before the entries are removed
 	}
 	length := o.Stream.Len()
 	for _, id := range ids {
+		notePassed(op, o, id)
 		if o.Stream.Timed() && !needed(o, id) {
 			o.Stream.FreeName(id)
 		}
-		if release(m, o, id) {
+		if release(m, op, o, id, true) {
 			o.Stream.Counters().Filtered++
 		}
 	}

@@ -9,13 +9,22 @@ import (
 // An entry is finished if DELETEACKED would delete it. The figures of this file are estimates that
 // come from the counts of groups, so their cost does not grow with the stream.
 
-// countFinished estimates the finished entries of o. It assumes that the group with the most
+// unneededEntries counts the entries of a stream that no group needs.
+type unneededEntries struct {
+	finished int64
+	// skipped counts the entries up to skippedTo, after which all groups began. KEEP and DELETEACKED
+	// leave them, although a group that no longer exists may have finished them.
+	skipped   int64
+	skippedTo stream.ID
+}
+
+// countFinished estimates the unneeded entries of o. It assumes that the group with the most
 // unfinished entries needs all that the others need. Of the groups after the first maxGroups, only
 // the positions count.
-func countFinished(m *machine.Machine, o *machine.Object, maxGroups int) int64 {
+func countFinished(m *machine.Machine, o *machine.Object, maxGroups int) (n unneededEntries) {
 	s := o.Stream
-	if o.Groups.Len() == 0 || o.Rules != nil && o.Rules.DeleteAcked {
-		return 0
+	if o.Groups.Len() == 0 {
+		return n
 	}
 	var unfinished int64
 	if o.Groups.Len() > maxGroups {
@@ -34,7 +43,15 @@ func countFinished(m *machine.Machine, o *machine.Object, maxGroups int) int64 {
 		maxGroups--
 		return maxGroups > 0
 	})
-	return max(s.Len()-max(unfinished, unreceived)-countUpTo(s, began), 0)
+	if !began.Less(s.FirstID()) {
+		n.skippedTo = minID(began, s.LastEntryID())
+		n.skipped = countUpTo(s, began)
+	}
+	if o.Rules == nil || !o.Rules.DeleteAcked {
+		n.finished = max(s.Len()-max(unfinished, unreceived)-n.skipped, 0)
+	}
+	n.skipped = min(n.skipped, max(s.Len()-unfinished, 0))
+	return n
 }
 
 // countUpTo counts the entries of s up to id. If a block is missing, it counts all that are on
@@ -57,6 +74,7 @@ func bytesOfSome(n, all, allBytes int64) int64 {
 type FinishedMemory struct {
 	Bytes          int64
 	UnlimitedBytes int64 // the part of Bytes in streams without any retention
+	SkippedBytes   int64 // of the entries before the start of all groups; not a part of Bytes
 }
 
 // sampledGroups bounds the groups that are measured for each stream of a sample.
@@ -80,12 +98,15 @@ func (f *FinishedMemory) Sample(m *machine.Machine, count int, nowMS int64) {
 }
 
 func (f *FinishedMemory) add(m *machine.Machine, o *machine.Object, weight float64) {
+	s, n := o.Stream, countFinished(m, o, sampledGroups)
+	residentOfFirst := func(entries int64) int64 { // the oldest entries are on disk
+		return int64(weight * float64(bytesOfSome(entries-s.DiskLen(), s.Len()-s.DiskLen(), s.ResidentBytes())))
+	}
+	f.SkippedBytes += residentOfFirst(n.skipped)
 	if o.Rules != nil && o.Rules.DeletesFinished() {
 		return
 	}
-	s := o.Stream
-	resident := countFinished(m, o, sampledGroups) - s.DiskLen() // the oldest entries are on disk
-	size := int64(weight * float64(bytesOfSome(resident, s.Len()-s.DiskLen(), s.ResidentBytes())))
+	size := residentOfFirst(n.skipped+n.finished) - residentOfFirst(n.skipped)
 	f.Bytes += size
 	if r := o.Rules; r == nil || !r.KeepsForever && max(r.MaxLen, r.MaxAgeMS, r.MaxBytes, r.TTLMS) == 0 {
 		f.UnlimitedBytes += size

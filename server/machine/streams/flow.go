@@ -64,7 +64,7 @@ func (d *delivery) dealt() (n int) {
 	d.life.filtered(deal)
 	scratchOf(d.life.m).searching = deal.Searching()
 	for _, id := range unacked {
-		acknowledged(d.life.m, d.op.DB, d.life.o, id)
+		acknowledged(d.life.m, d.op, d.life.o, id)
 	}
 	return n
 }

@@ -12,6 +12,7 @@ import (
 // it. Marks.Review divides the stream: below it DELETEACKED holds, and from it on finished entries
 // stay. StreamDue moves the mark up as entries grow old or room runs short, and deletes the
 // finished entries that it passes. So it looks at each entry once, however long that stays pending.
+// The exceptions are in keep_passed.go and keep_letters.go.
 
 const (
 	// Entries go up to a hundredth of KEEP early, and at most maxEarlyMS, so that one op takes many.
@@ -62,45 +63,57 @@ func keepDue(o *machine.Object) int64 {
 
 // crowded reports whether finished entries have to go, because OVERFLOW REJECT would soon refuse
 // new ones.
-func crowded(o *machine.Object) bool {
+func crowded(o *machine.Object) bool { return nearlyRejects(o) && KeepsFinished(o) }
+
+func nearlyRejects(o *machine.Object) bool {
 	r := o.Rules
 	near := func(n, limit int64) bool { return limit > 0 && 4*n > 3*limit }
-	return r.Reject && (near(o.Stream.Len(), r.MaxLen) || near(o.Stream.DataBytes(), r.MaxBytes)) && KeepsFinished(o)
+	return r.Reject && (near(o.Stream.Len(), r.MaxLen) || near(o.Stream.DataBytes(), r.MaxBytes))
 }
 
 // deleteFinished applies KEEP. It takes about limit steps at most, and returns how many it took.
 func deleteFinished(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
-	if limit > 0 && keepDue(o) <= op.AtMS {
-		keepMS := o.Rules.KeepMS - min(o.Rules.KeepMS/earlyShare, maxEarlyMS)
-		old := stream.ID{MS: uint64(op.AtMS - keepMS), Seq: stream.MaxID.Seq}
-		n = passFinished(m, o, old, math.MaxInt64, limit)
-	}
 	shedBytes := op.N[machine.DueShedFinished]
+	endsGrace := limit > 0 && graceDue(o, shedBytes > 0) <= op.AtMS
+	if endsGrace {
+		endGrace(o)
+	}
+	if limit > 0 && keepDue(o) <= op.AtMS {
+		n = passFinished(m, op, o, oldUpTo(o, op.AtMS), math.MaxInt64, limit)
+	}
 	if crowded(o) {
 		shedBytes = max(shedBytes, o.Stream.DataBytes()/8, 1)
 	}
 	if n < limit && shedBytes > 0 && KeepsFinished(o) {
-		n += passFinished(m, o, finishedTo(o), shedBytes, limit-n)
+		length := o.Stream.Len()
+		n += passFinished(m, op, o, finishedTo(o), shedBytes, limit-n)
+		countEarly(m, op, o, length-o.Stream.Len())
+	}
+	if endsGrace {
+		n++
 	}
 	return n
 }
 
 // passFinished moves the mark of KEEP past the id last, and deletes the finished entries on its
 // way. It stops early after about maxBytes, or limit steps. It returns the number of steps.
-func passFinished(m *machine.Machine, o *machine.Object, last stream.ID, maxBytes, limit int64) int64 {
+func passFinished(m *machine.Machine, op *machine.Op, o *machine.Object, last stream.ID, maxBytes, limit int64) int64 {
 	s, marks := o.Stream, &o.Groups.Marks
+	if marks.Review.IsZero() && o.Groups.Filters() {
+		notePassed(op, o, s.FirstID())
+	}
 	last = minID(last, s.LastEntryID())
 	end, ok := last.Next()
 	if !ok {
 		end = stream.MaxID
 	}
 	length, size := s.Len(), s.DataBytes()
-	n := trimFinished(m, o, end, min(limit*trimmedAsOne, maxBytes/(size/length+1))) / trimmedAsOne
+	n := trimFinished(m, op, o, end, min(limit*trimmedAsOne, maxBytes/(size/length+1))) / trimmedAsOne
 	looked, at := eachUnneeded(o, marks.Review, minID(last, finishedTo(o)), limit-n, func(id stream.ID) bool {
 		if size-s.DataBytes() >= maxBytes {
 			return false
 		}
-		if received(o, id) {
+		if received(o, id) && !inGrace(m, o, id) && !spareLetter(m, op, o, id) {
 			removeUnneeded(m, o, id, stream.Trimmed)
 		}
 		return true
@@ -118,12 +131,20 @@ func passFinished(m *machine.Machine, o *machine.Object, last stream.ID, maxByte
 
 // trimFinished deletes finished entries below end from the front of o, by whole blocks. It returns
 // their number, which is at most maxCount.
-func trimFinished(m *machine.Machine, o *machine.Object, end stream.ID, maxCount int64) int64 {
+func trimFinished(m *machine.Machine, op *machine.Op, o *machine.Object, end stream.ID, maxCount int64) int64 {
 	first := o.Stream.FirstID()
 	if maxCount == 0 || o.Groups.Referenced(first) || !received(o, first) {
 		return 0
 	}
 	m.Spend(o.Groups.Len())
 	end = minID(end, minID(o.Groups.UnreadFrom(), o.Groups.NextPending(first)))
+	if k := o.Groups.Keeping(); k.PassedMS != 0 && !k.PassedTo.Less(first) {
+		end = minID(end, k.PassedFrom)
+	}
+	if last, ok := end.Prev(); ok && o.Rules.KeepByPolicy {
+		if id, found := firstLetter(m, o.Stream, last, maxCount); found && op.UseLevel7() {
+			end = id
+		}
+	}
 	return trimEntries(m, o, stream.Trim{ByMinID: true, MinID: end, Limit: maxCount})
 }

@@ -205,6 +205,7 @@ type scratch struct {
 	rates    rateTable
 	timings  timingTable
 	censuses censusTable
+	early    EarlyDeletions
 }
 
 func scratchOf(m *machine.Machine) *scratch {

@@ -32,7 +32,7 @@ func (l *lifeOf) takeLetterRoom(id stream.ID, to *machine.Object, messageBytes, 
 		return true
 	}
 	cheap := letters < fewLetters || letterBytes-messageBytes <= messageBytes/slightShare
-	return cheap && l.o.Stream.LastBundledID().Less(id) && goesWithAck(l.o, l.g, id)
+	return cheap && l.o.Stream.LastBundledID().Less(id) && goesWithAck(l.m, l.op, l.o, l.g, id)
 }
 
 func fieldBytes(fields [][]byte) (n int64) {
@@ -66,7 +66,7 @@ func AckAddFrees(m *machine.Machine, op *machine.Op, spills bool, nowMS int64) b
 		return spills && !hasOwnOptions(op) // the result takes the place of the message on disk
 	}
 	c := o.Stream.Scan(id, id)
-	return c.Next() && fieldBytes(op.Args[ackArgs:]) <= fieldBytes(c.Fields(nil))
+	return c.Next() && fieldBytes(op.Args[ackArgs:]) <= fieldBytes(c.Fields(nil)) && letterKeptUntil(m, o, id) <= nowMS
 }
 
 // ErrorFits reports whether the errors of g stay within maxBytes, or do not grow, if op stores its

@@ -54,6 +54,9 @@ func (v *Overview) Wants(r *machine.Rank) bool {
 func (v *Overview) Rate(o *machine.Object, into *machine.Summary) {
 	t := machine.StreamTotals{Streams: 1, Entries: o.Stream.Len(), Delayed: o.Stream.NumDelayed(), Groups: int64(o.Groups.Len())}
 	clock := summaryClock{v.m.AsOfMS(), machine.Never}
+	if clock.reached(grouplessFrom(v.m, o)) {
+		t.Groupless = 1
+	}
 	left := maxBriefGroups
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		b := loadedBacklog(o.Stream, g)
@@ -67,6 +70,9 @@ func (v *Overview) Rate(o *machine.Object, into *machine.Summary) {
 
 // RateSketch implements machine.Ranker.
 func (v *Overview) RateSketch(key string, s *machine.Sketch, into *machine.Summary) bool {
+	if mayLackGroup(v.m, key, s) {
+		return false
+	}
 	clock := summaryClock{v.m.AsOfMS(), machine.Never}
 	t, ok := sketchTotals(s, &clock)
 	if ok {

@@ -149,6 +149,7 @@ func governStream(m *machine.Machine, o *machine.Object) {
 	if m.AtMS() != 0 {
 		followTrace(m, o)
 		reviewSpared(o)
+		reviewLetters(o)
 	}
 }
 

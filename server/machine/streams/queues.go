@@ -27,7 +27,10 @@ type queueFigures struct {
 	dead     int64 // dead letters of the group that still exist, or unknownCount
 	oldestMS int64 // age of the oldest unfinished entry; 0: none, or its id is not a timestamp
 
-	finished, finishedBytes int64 // of the stream, see countFinished
+	// The next fields describe the stream.
+	unneededEntries
+	finishedBytes, skippedBytes int64
+	deletedEarly                int64
 
 	rules *policy.GroupRules // nil: the group has none
 	rank  machine.Rank       // by the figure that TROUBLE or DELAYED asks for, then left, then delayed
@@ -140,6 +143,9 @@ func measureQueue(m *machine.Machine, db int, o *machine.Object, g *groups.Group
 	q := queueFigures{key: o.Key(), delayed: s.NumDelayed(), onHold: m.OnHold(o)}
 	if g == nil {
 		q.unread, q.oldestMS = s.Len(), ageOf(m, s.FirstID())
+		if grouplessFrom(m, o) <= m.AsOfMS() {
+			q.warning = "no-group"
+		}
 		return q
 	}
 	q.group, q.grouped, q.unread, q.rules = figuresOf(o, g), true, b.Unread, g.Rules()
@@ -213,7 +219,7 @@ func (h topQueues) write(w *resp.Writer) int {
 
 // write writes a row of XQUEUES. Later releases may add values at its end.
 func (q *queueFigures) write(w *resp.Writer) {
-	w.Map(14 + min(len(q.warning), 1))
+	w.Map(14 + min(len(q.warning), 1) + int(3*min(q.skipped, 1)+min(q.deletedEarly, 1)))
 	w.BulkString("key")
 	w.BulkString(q.key)
 	w.BulkString("group")
@@ -254,4 +260,14 @@ func (q *queueFigures) write(w *resp.Writer) {
 	}
 	infoInt(w, "finished", q.finished)
 	infoInt(w, "finished-bytes", q.finishedBytes)
+	if q.skipped > 0 {
+		infoInt(w, "skipped", q.skipped)
+		infoInt(w, "skipped-bytes", q.skippedBytes)
+		below, _ := q.skippedTo.Next()
+		w.BulkString("skipped-below")
+		appendID(w, maxID(below, q.skippedTo))
+	}
+	if q.deletedEarly > 0 {
+		infoInt(w, "deleted-early", q.deletedEarly)
+	}
 }

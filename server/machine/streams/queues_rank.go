@@ -55,7 +55,8 @@ type queueRanker struct {
 	w                    *resp.Writer
 	written              int
 	measured             queueFigures
-	finished             int64 // finished entries of the stream being rated, or unknownCount
+	unneeded             unneededEntries // of the stream being rated, if counted
+	counted              bool
 }
 
 // findQueues looks at some more keys. Without COUNT it writes their queues and returns how many it
@@ -95,7 +96,7 @@ func (r *queueRanker) Wants(rank *machine.Rank) bool {
 // RateSketch implements machine.Ranker.
 func (r *queueRanker) RateSketch(key string, s *machine.Sketch, into *machine.Summary) bool {
 	rank, untilMS := r.rank(key, s.Left, 0, s.Outlook)
-	if r.Wants(&rank) {
+	if r.Wants(&rank) || r.byTrouble && mayLackGroup(r.m, key, s) {
 		return false
 	}
 	into.Note(&rank, untilMS)
@@ -104,7 +105,7 @@ func (r *queueRanker) RateSketch(key string, s *machine.Sketch, into *machine.Su
 
 // Rate implements machine.Ranker.
 func (r *queueRanker) Rate(o *machine.Object, into *machine.Summary) {
-	r.finished = unknownCount
+	r.counted = false
 	if o.Groups.Len() == 0 {
 		r.rateQueue(o, nil, &groups.Backlog{}, into)
 	}
@@ -120,19 +121,26 @@ func (r *queueRanker) Rate(o *machine.Object, into *machine.Summary) {
 
 // rateQueue rates a stream for its group g. g is nil if the stream has no groups.
 func (r *queueRanker) rateQueue(o *machine.Object, g *groups.Group, b *groups.Backlog, into *machine.Summary) {
-	bound, untilMS := r.rank(o.Key(), workLeft(b), o.Stream.NumDelayed(), outlookOf(b))
+	outlook := outlookOf(b)
+	if g == nil && r.byTrouble {
+		outlook = machine.Outlook{Later: 1, LaterMS: grouplessFrom(r.m, o)}
+	}
+	bound, untilMS := r.rank(o.Key(), workLeft(b), o.Stream.NumDelayed(), outlook)
 	into.Note(&bound, untilMS)
 	if !r.Wants(&bound) && !r.m.OnHold(o) {
 		return
 	}
 	r.m.Spend(measureSteps)
-	if r.finished == unknownCount {
-		r.finished = countFinished(r.m, o, maxFinishingGroups)
+	if !r.counted {
+		r.counted = true
+		r.unneeded = countFinished(r.m, o, maxFinishingGroups)
 	}
 	q := &r.measured
 	*q = measureQueue(r.m, r.db, o, g, b)
-	q.finished = r.finished
-	q.finishedBytes = bytesOfSome(r.finished, o.Stream.Len(), o.Stream.DataBytes())
+	q.unneededEntries = r.unneeded
+	q.finishedBytes = bytesOfSome(q.finished, o.Stream.Len(), o.Stream.DataBytes())
+	q.skippedBytes = bytesOfSome(q.skipped, o.Stream.Len(), o.Stream.DataBytes())
+	q.deletedEarly = deletedEarly(o, r.m.AsOfMS())
 	if r.limit == 0 {
 		q.write(r.w)
 		r.written++

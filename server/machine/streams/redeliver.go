@@ -98,6 +98,6 @@ func (l *lifeOf) leaveUnread(from, to stream.ID) {
 		ids = append(ids, c.ID())
 	}
 	for _, id := range ids {
-		acknowledged(l.m, l.op.DB, l.o, id)
+		acknowledged(l.m, l.op, l.o, id)
 	}
 }

@@ -71,11 +71,12 @@ func eachUnneeded(o *machine.Object, from, end stream.ID, limit int64, visit fun
 
 // acknowledged is called when a group is done with the entry id. It removes the entry if the rules
 // ask for that and no group needs it any more.
-func acknowledged(m *machine.Machine, db int, o *machine.Object, id stream.ID) {
+func acknowledged(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID) {
+	db := op.DB
 	if o.Stream.AnyExpired() {
 		dropExpired(m, db, o, id)
 	}
-	if o.Rules == nil || !release(m, o, id) {
+	if o.Rules == nil || !release(m, op, o, id, false) {
 		return
 	}
 	o.Stream.Counters().DeletedAcked++
@@ -87,18 +88,22 @@ func acknowledged(m *machine.Machine, db int, o *machine.Object, id stream.ID) {
 }
 
 // release applies the rules of o to the entry id if no group needs it. It reports whether it has
-// removed the entry.
-func release(m *machine.Machine, o *machine.Object, id stream.ID) (removed bool) {
+// removed the entry. passed says that the last group has only passed over it.
+func release(m *machine.Machine, op *machine.Op, o *machine.Object, id stream.ID, passed bool) (removed bool) {
 	r := o.Rules
 	if r == nil || !r.HeedsGroups() || needed(o, id) {
 		return false
 	}
-	if !goesWhenFinished(o, id) {
+	if !goesWhenFinished(o, id) || passed && inGrace(m, o, id) || spareLetter(m, op, o, id) {
 		// retain looks at the entry again, and removes it if the stream is over its limits.
 		o.Groups.Marks.HeldTo = minID(o.Groups.Marks.HeldTo, id)
 		return false
 	}
-	return removeUnneeded(m, o, id, stream.Deleted)
+	removed = removeUnneeded(m, o, id, stream.Deleted)
+	if removed && isYoung(o, id, op.ClockMS()) {
+		countEarly(m, op, o, 1)
+	}
+	return removed
 }
 
 // removeUnneeded removes an entry that no group needs, and reports whether there was one. The
@@ -122,6 +127,9 @@ func missed(o *machine.Object, id stream.ID) {
 
 // letGo marks all entries to be checked again, because a group may no longer need any of them.
 func letGo(o *machine.Object) {
+	if o.Groups.Len() == 0 || o.Rules == nil || o.Rules.KeepMS == 0 {
+		endGrace(o)
+	}
 	marks := groups.Marks{}
 	if o.Rules != nil && o.Rules.DeleteAcked && o.Groups.Len() > 0 && o.Stream.Len() > 0 {
 		marks.Review = o.Stream.FirstID()
@@ -131,7 +139,7 @@ func letGo(o *machine.Object) {
 
 // review rechecks the entries that letGo has marked, and removes them as DELETEACKED requires. It
 // returns how many entries it looked at.
-func review(m *machine.Machine, o *machine.Object, limit int64) int64 {
+func review(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) int64 {
 	marks := &o.Groups.Marks
 	if marks.Review.IsZero() || limit <= 0 {
 		return 0
@@ -141,7 +149,7 @@ func review(m *machine.Machine, o *machine.Object, limit int64) int64 {
 		return 1
 	}
 	n, at := eachUnneeded(o, marks.Review, finishedTo(o), limit, func(id stream.ID) bool {
-		if received(o, id) {
+		if received(o, id) && !spareLetter(m, op, o, id) {
 			removeUnneeded(m, o, id, stream.Deleted)
 			o.Stream.Counters().DeletedAcked++
 		}

@@ -24,10 +24,14 @@ func retain(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) 
 	}
 	length, key := o.Stream.Len(), []byte(o.Key())
 	n = disregard(m, o, op.AtMS)
+	if lettersDue(o) <= op.AtMS {
+		reviewLetters(o)
+		n++
+	}
 	if o.Rules.KeepMS > 0 {
 		n += deleteFinished(m, op, o, limit-n)
 	} else {
-		n += review(m, o, limit-n)
+		n += review(m, op, o, limit-n)
 	}
 	if o.Stream.Len() < length {
 		m.Event(op.DB, 't', "xdel", key)
@@ -225,7 +229,7 @@ func retentionDue(o *machine.Object, nowMS int64) int64 {
 	if o.Rejected > 0 {
 		next = min(next, nowMS+countEveryMS)
 	}
-	return min(next, idleDue(o, nowMS), keepDue(o))
+	return min(next, idleDue(o, nowMS), keepDue(o), graceDue(o, false), lettersDue(o))
 }
 
 // countEveryMS is how often refused XADDs are added to the stream's counter. The XADD itself cannot

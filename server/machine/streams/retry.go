@@ -109,7 +109,7 @@ func (l *lifeOf) leave(id stream.ID) bool {
 	if l.op.Kind != machine.StreamDue {
 		asked(l.m, l.o, l.g)
 	}
-	acknowledged(l.m, l.op.DB, l.o, id)
+	acknowledged(l.m, l.op, l.o, id)
 	return true
 }
 

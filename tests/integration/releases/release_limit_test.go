@@ -10,6 +10,16 @@ XADD kept{t} * f v
 XREADGROUP GROUP g a NOACK STREAMS kept{t} >
 `
 
+// sparingOps have another effect from feature level 7 on.
+const sparingOps = `
+XADD passed{t} 1500000000000-0 f v
+XCFGSET passed{t} KEEP 1d
+XGROUP CREATE passed{t} g 0 FILTER .other
+XREADGROUP GROUP g a STREAMS passed{t} >
+RPUSH signed{t} +1
+SORT signed{t} STORE sorted-signed{t}
+`
+
 // A delayed entry's token has its own time, which takes a stream of version 6. It would expire when
 // the data is opened, and change the digest. So addToken comes just before a snapshot, and
 // dropTokens before each digest.

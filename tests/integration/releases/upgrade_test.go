@@ -33,6 +33,7 @@ var opsOfLevel = map[int]string{
 	4: diskOps,
 	5: workerOps,
 	6: keepOps,
+	7: sparingOps,
 }
 
 // lastingOps start, for each feature level, what leaders keep working on by themselves.

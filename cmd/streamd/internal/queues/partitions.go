@@ -80,6 +80,16 @@ func (q *Queue) addPartition(name partitions.Name, part *Queue) {
 			q.Values[figure] = q.Number(figure) + part.Number(figure)
 		}
 	}
+	for _, figure := range []string{"skipped", "skipped-bytes", "deleted-early"} { // absent if they are 0
+		if part.Values[figure] == nil {
+			continue
+		}
+		if q.Values[figure] == nil {
+			q.names = append(q.names, figure)
+		}
+		q.Values[figure] = q.Number(figure) + part.Number(figure)
+	}
+	q.Values["skipped-below"] = nil                             // each partition has its own
 	for _, figure := range []string{"oldest-ms", "consumers"} { // a worker reads all partitions
 		q.Values[figure] = max(q.Number(figure), part.Number(figure))
 	}

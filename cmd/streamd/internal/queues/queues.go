@@ -43,6 +43,9 @@ func (q *Queue) Troubles() (list []string) {
 	if warning, ok := q.Values["warning"].(string); ok {
 		list = append(list, warning)
 	}
+	if q.Number("deleted-early") > 0 {
+		list = append(list, "deleted-early")
+	}
 	return list
 }
 
@@ -111,11 +114,10 @@ func sortQueues(list []*Queue) {
 	})
 }
 
-// SortByFinished puts the queues first whose finished messages take the most bytes.
+// SortByFinished puts the queues first whose finished and skipped messages take the most bytes.
 func SortByFinished(list []*Queue) {
-	slices.SortStableFunc(list, func(a, b *Queue) int {
-		return cmp.Compare(b.Number("finished-bytes"), a.Number("finished-bytes"))
-	})
+	size := func(q *Queue) int64 { return q.Number("finished-bytes") + q.Number("skipped-bytes") }
+	slices.SortStableFunc(list, func(a, b *Queue) int { return cmp.Compare(size(b), size(a)) })
 }
 
 // appendQueues requests the queues of a database.
