@@ -128,11 +128,11 @@ func (n *Node) RewriteConfig() error {
 }
 
 // passwordIsStale reports whether requirepass has no effect, now and at a start after CONFIG
-// REWRITE. A node of a cluster still needs it whenever it starts without the cluster's users.
+// REWRITE.
 func (n *Node) passwordIsStale() bool {
 	password := []byte(n.Settings.RequirePass())
 	overrides := func(u *acl.User) bool { return u.Enabled() && (u.NoPass() || !u.Accepts(password)) }
-	if len(password) == 0 || n.ClusterHasUsers() || !overrides(n.users.all[DefaultUser]) {
+	if len(password) == 0 || !overrides(n.users.all[DefaultUser]) {
 		return false
 	}
 	if n.Settings.ACLFile() == "" {
@@ -144,15 +144,25 @@ func (n *Node) passwordIsStale() bool {
 
 // usersToRewrite returns the users for the configuration file, nil if they are kept elsewhere.
 func (n *Node) usersToRewrite() (*settings.Users, error) {
-	if n.ClusterHasUsers() || n.Settings.ACLFile() != "" {
+	if n.ClusterHasUsers() && !n.passwordIsStale() || n.Settings.ACLFile() != "" {
 		return nil, nil
+	}
+	all := n.users.all
+	if n.ClusterHasUsers() {
+		// The default user replaces requirepass, to guard a start without the cluster's users.
+		own, err := ConfiguredUsers(n.users.commands, n.Settings)
+		if err != nil {
+			return nil, err
+		}
+		own[DefaultUser] = all[DefaultUser]
+		all = own
 	}
 	unsaid, err := implicitDefault(n.users.commands, n.Settings)
 	if err != nil {
 		return nil, err
 	}
 	return &settings.Users{
-		Lines: n.users.all.Lines(), Plain: unsaid.String(),
+		Lines: all.Lines(), Plain: unsaid.String(),
 		Line: func(name string, rules []string) string {
 			u, err := acl.New(n.users.commands, name, n.Settings.AllChannels())
 			if err == nil {

@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -66,6 +67,23 @@ func TestRewriteDropsStalePassword(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRewriteOfANodeDropsStalePassword(t *testing.T) {
+	t.Parallel()
+	_, port, _ := net.SplitHostPort(kit.FreeAddr(t))
+	p := kit.StartFromFile(t, kit.Binary,
+		"requirepass old\ncluster-enabled yes\ncluster-name a\ncluster-port "+port, "--cluster-bootstrap", "yes")
+	c := needsPassword(t, p, "old")
+	kit.Until(t, "the password is changed", func() bool {
+		return c.Do("ACL", "SETUSER", "default", "resetpass", ">new").String() == "+OK"
+	})
+	c.WantText("OK", "CONFIG REWRITE")
+	if text := kit.ReadText(t, p.Args[0]); strings.Contains(text, "requirepass") || !strings.Contains(text, "user default on") {
+		t.Errorf("the file is:\n%s", text)
+	}
+	p.Restart()
+	needsPassword(t, p, "new")
 }
 
 // TestReloadWithoutStalePassword: deleting a requirepass that has no effect does not open the server.
