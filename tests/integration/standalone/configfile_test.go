@@ -73,7 +73,7 @@ func TestRewriteOfANodeDropsStalePassword(t *testing.T) {
 	t.Parallel()
 	_, port, _ := net.SplitHostPort(kit.FreeAddr(t))
 	p := kit.StartFromFile(t, kit.Binary,
-		"requirepass old\ncluster-enabled yes\ncluster-name a\ncluster-port "+port, "--cluster-bootstrap", "yes")
+		"requirepass old\ncluster-enabled yes\ncluster-insecure-peers yes\ncluster-port "+port, "--cluster-bootstrap", "yes")
 	c := needsPassword(t, p, "old")
 	kit.Until(t, "the password is changed", func() bool {
 		return c.Do("ACL", "SETUSER", "default", "resetpass", ">new").String() == "+OK"
