@@ -28,6 +28,7 @@ func needsPassword(t *testing.T, p *kit.Process, password string) *kit.Client {
 	t.Helper()
 	c := p.Client()
 	c.WantText("NOAUTH", "GET k")
+	kit.Until(t, "the users are loaded", func() bool { return !strings.HasPrefix(c.Do("AUTH", password).String(), "-LOADING") })
 	c.Want("+OK", "AUTH", password)
 	return c
 }
