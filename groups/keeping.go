@@ -8,6 +8,8 @@ type Keeping struct {
 	// if there is no such backlog.
 	PassedFrom, PassedTo stream.ID
 	PassedMS             int64
+	// Refiltered reports whether a filter has changed since, and so no longer shows what it passed.
+	Refiltered bool
 	// LettersDueMS is when the dead letters that KEEP has spared are checked again; 0: there are none.
 	LettersDueMS int64
 	// Early counts the entries that were deleted before their time. The last one went at EarlyMS.
@@ -41,6 +43,7 @@ func (e *encoder) keeping(k Keeping) {
 	e.id(k.PassedFrom)
 	e.id(k.PassedTo)
 	e.int(k.PassedMS)
+	e.bool(k.Refiltered)
 	e.int(k.LettersDueMS)
 	e.int(k.Early)
 	e.int(k.EarlyMS)
@@ -51,6 +54,7 @@ func (d *decoder) keeping() Keeping {
 		PassedFrom:   d.id(),
 		PassedTo:     d.id(),
 		PassedMS:     d.int(),
+		Refiltered:   d.bool(),
 		LettersDueMS: d.int(),
 		Early:        d.int(),
 		EarlyMS:      d.int(),

@@ -12,6 +12,7 @@ func TestEncodeGoldenVersion6(t *testing.T) {
 		PassedFrom:   stream.ID{MS: 1, Seq: 2},
 		PassedTo:     stream.ID{MS: 3, Seq: 4},
 		PassedMS:     5,
+		Refiltered:   true,
 		LettersDueMS: 6,
 		Early:        7,
 		EarlyMS:      8,
@@ -21,7 +22,7 @@ func TestEncodeGoldenVersion6(t *testing.T) {
 	image := x.Freeze()
 	x.SetKeeping(Keeping{})
 	encoded := image.Encode(nil)
-	if got := hex.EncodeToString(encoded); got != "0600"+"00000000"+"01020304"+"0a0c0e10" {
+	if got := hex.EncodeToString(encoded); got != "0600"+"00000000"+"01020304"+"0a010c0e10" {
 		t.Error(got)
 	}
 	if back, _, err := Decode(encoded); err != nil || back.Keeping() != k {

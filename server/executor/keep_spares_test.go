@@ -44,6 +44,10 @@ func TestPassingOverIsNotReceiving(t *testing.T) {
 		` + aDay + "XLEN s => :0"
 	scripts["groups come and go"] = threeKinds + aDay + keep + "G FILTER .c\n" +
 		strings.Repeat("XGROUP CREATE s h 0 FILTER .c\ntick 9000000\nXGROUP DESTROY s h\n", 11) + "XLEN s => :0"
+	for _, filter := range []string{".b", "default"} {
+		scripts["corrected to "+filter] = threeKinds + aDay + aDay + keep + "G FILTER .typo\nR\n" +
+			"XGROUP CFGSET s g FILTER " + filter + "\nXCFGSET s KEEP 30h\ntick 100\nXLEN s => :3"
+	}
 	playEach(t, scripts)
 }
 
@@ -54,6 +58,7 @@ func TestPassedBacklogMakesRoomLast(t *testing.T) {
 		R
 		tick 100
 		XLEN s => :2500`)
+	r.playLines(strings.Repeat("XADD s * b 1\ntick 100\n", 20) + "XLEN s => :2520")
 	r.fillUp("SET k# " + kilobyte)
 	r.play("XLEN s => :2500\ntick 60000\ntick 100\nSET more " + kilobyte)
 }

@@ -136,15 +136,12 @@ func (s *shedding) choose(need shortage) (*spareSurvey, spareStream) {
 	return s.surveys[need], x
 }
 
-func (s *shedding) slightBytes() int64 { return max(s.memory.Most()/slightShare, minShedBytes) }
+func (s *shedding) slightBytes() int64 { return max(s.memory.Most()/slightShare, 2*minShedBytes) }
 
 // shed proposes one op for a stream. It reports false if the op has to wait for blocks from disk.
 func (s *shedding) shed(survey *spareSurvey, x spareStream) bool {
 	sh, key := x.shard, []byte(x.key)
 	bytes := max(s.memory.Most()/shedShare, minShedBytes)
-	if !survey.need.urgent {
-		bytes = min(bytes, x.sizeBytes/2+1) // readers without a group may still want the newest entries
-	}
 	sh.Shed = &shard.Shedding{DB: x.db, Key: x.key}
 	if x.finished {
 		sh.Shed.FinishedBytes = bytes

@@ -48,7 +48,8 @@ func checkFinished(s *server, found report) {
 	if size > least {
 		found(fmt.Sprintf("finished entries take about %d MiB, %d %% of the memory limit", max(size>>20, 1), 100*size/limit),
 			"`streamd queues --finished --count 10` names their streams. If nobody needs to read them again, let them "+
-				"go with `XCFGSET key KEEP 1d` or a policy with KEEP; a longer time makes room too")
+				"go with `XCFGSET key KEEP 1d` or a policy with KEEP; a longer time makes room too. "+
+				"Entries that no filter wants go after a minute")
 	}
 	if short && f.SkippedBytes > least {
 		found(fmt.Sprintf("entries before the start of all groups take about %d MiB, and KEEP does not delete them",

@@ -103,7 +103,7 @@ func (f *FinishedMemory) add(m *machine.Machine, o *machine.Object, weight float
 		return int64(weight * float64(bytesOfSome(entries-s.DiskLen(), s.Len()-s.DiskLen(), s.ResidentBytes())))
 	}
 	f.SkippedBytes += residentOfFirst(n.skipped)
-	if o.Rules != nil && o.Rules.DeletesFinished() {
+	if o.Rules != nil && o.Rules.DeletesFinished() && o.Groups.Keeping().LettersDueMS == 0 {
 		return
 	}
 	size := residentOfFirst(n.skipped+n.finished) - residentOfFirst(n.skipped)

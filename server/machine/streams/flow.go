@@ -116,6 +116,9 @@ func regulate(m *machine.Machine, o *machine.Object, g *groups.Group, before *po
 		g.LookSoon(o.Stream, m.AtMS())
 	}
 	lastMoved(o, g, last)
+	if was.Filter != nil && (!g.Filters() || !was.Filter.Equal(g.Rules().Filter)) {
+		filterChanged(o)
+	}
 	if was.Paused != paused(g) {
 		asked(m, o, g) // a paused group is not idle, and GROUPIDLE counts from the end of the pause
 	}

@@ -77,18 +77,24 @@ func SpareBytes(m *machine.Machine, o *machine.Object) int64 {
 		return 0
 	}
 	s := o.Stream
-	var n int64
 	if s.Bundled() {
-		last := finishedTo(o)
-		n = int64(sort.Search(int(s.DiskLen()), func(position int) bool {
-			b, _, _ := s.BundleAt(int64(position))
-			return last.Less(b.Last)
-		}))
-		if n == s.DiskLen() {
-			n = s.Len()
-		}
-	} else {
-		n = countFinished(m, o, sampledGroups).finished
+		n := countRoughly(s, finishedTo(o)) - countRoughly(s, o.Groups.Marks.Review)
+		return max(bytesOfSome(n, s.Len(), s.DataBytes()), 1)
 	}
-	return max(bytesOfSome(n, s.Len(), s.DataBytes()), 1)
+	n := countFinished(m, o, sampledGroups).finished
+	if k := o.Groups.Keeping(); k.PassedMS != 0 || k.LettersDueMS != 0 { // those below the mark stay
+		n = min(n, s.Count(o.Groups.Marks.Review, finishedTo(o)))
+	}
+	return max(bytesOfSome(n, s.Len(), s.ResidentBytes()), 1)
+}
+
+// countRoughly counts the entries of s up to an id, but of those on disk only whole bundles.
+func countRoughly(s *stream.Stream, last stream.ID) int64 {
+	if s.LastBundledID().Less(last) {
+		return countUpTo(s, last)
+	}
+	return int64(sort.Search(int(s.DiskLen()), func(position int) bool {
+		b, _, _ := s.BundleAt(int64(position))
+		return last.Less(b.Last)
+	}))
 }

@@ -45,15 +45,23 @@ func notePassed(op *machine.Op, o *machine.Object, from stream.ID) {
 	}
 }
 
-// inGrace reports whether the entry id belongs to a backlog in its grace period, and no group has
-// received it.
+// filterChanged is called when a group of o has lost its filter, or got another.
+func filterChanged(o *machine.Object) {
+	if k := o.Groups.Keeping(); k.PassedMS != 0 {
+		k.Refiltered = true
+		o.Groups.SetKeeping(k)
+	}
+}
+
+// inGrace reports whether the entry id belongs to a backlog in its grace period, and no group is
+// known to have received it.
 func inGrace(m *machine.Machine, o *machine.Object, id stream.ID) bool {
 	k := o.Groups.Keeping()
 	if k.PassedMS == 0 || o.Rules.KeepMS == 0 || id.Less(k.PassedFrom) || k.PassedTo.Less(id) {
 		return false
 	}
 	wanted := false
-	if o.Groups.Len() <= maxAskedGroups {
+	if o.Groups.Len() <= maxAskedGroups && !k.Refiltered {
 		o.Groups.Ascend(func(g *groups.Group) bool {
 			m.Spend(1)
 			wanted = g.Passed(id) && !unwanted(m, o, g, id)
@@ -89,5 +97,6 @@ func endGrace(o *machine.Object) {
 	o.Groups.Marks.Review = minID(o.Groups.Marks.Review, k.PassedFrom)
 	k.PassedFrom, k.PassedTo = stream.ID{}, stream.ID{}
 	k.PassedMS = 0
+	k.Refiltered = false
 	o.Groups.SetKeeping(k)
 }
