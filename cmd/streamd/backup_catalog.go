@@ -127,7 +127,7 @@ func (f *catalogRun) run(ctx context.Context, path string, examine targetChecker
 	case f.maxAge == 0:
 	case s.NewestMS == 0:
 		err = fmt.Errorf("--max-age finds no complete backup in %s: if it has several histories, "+
-			"choose one with --history, or confirm that of its owner with `streamd backup settle`", target)
+			"choose one with --history, or follow `streamd status` of the server that has the right data", target)
 	case age > f.maxAge:
 		err = fmt.Errorf("the newest whole state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
 	}

@@ -238,8 +238,22 @@ func (u *Uploader) TakeOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer end()
-	err = u.checkOwner(ctx)
+	// The watch of the former owner takes longer than many clients wait, so it goes on without them.
+	result := make(chan error, 1)
+	u.running.Go(func() {
+		defer end()
+		result <- u.takeOver(u.ctx)
+	})
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (u *Uploader) takeOver(ctx context.Context) error {
+	err := u.checkOwner(ctx)
 	if refused(err) || errors.Is(err, errVanished) || errors.As(err, new(*backup.ObjectError)) {
 		err = u.replaceOwner(ctx)
 	}

@@ -131,11 +131,11 @@ func (u *Uploader) watchOwner(ctx context.Context, p backup.Present) (liveness, 
 	case watch > maxOwnerWatch:
 		return ownerMayRun, nil
 	}
-	if u.former.untilMS != last.UntilMS { // otherwise a client has timed out, and tries again
-		u.former = rival{untilMS: last.UntilMS, since: time.Now()}
-		u.Logger.Info("the takeover waits to see whether the former owner still uploads", "seconds", watch.Seconds())
-	}
-	for time.Since(u.former.since) < watch && pause(ctx, watch/ticksInInterval) {
+	u.Logger.Info("the takeover waits to see whether the former owner still uploads", "seconds", watch.Seconds())
+	for since := time.Now(); time.Since(since) < watch && pause(ctx, watch/ticksInInterval); {
+		if u.closing.Load() {
+			return ownerMayRun, context.Canceled
+		}
 		head, err := u.newestHead(ctx, p)
 		if err != nil {
 			return ownerMayRun, err

@@ -62,7 +62,6 @@ type Uploader struct {
 	owns     bool         // the last checkOwner has succeeded
 	newest   backup.Owner // owner of the newest era in the target, as of newestAt
 	newestAt time.Time
-	former   rival // the last head of another owner that a takeover has watched
 	checking task
 	basing   task
 	expiring task

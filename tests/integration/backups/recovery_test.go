@@ -88,6 +88,32 @@ func TestOwnerReversesADrill(t *testing.T) {
 	})
 }
 
+func TestSettleRefusesAStoppedDrill(t *testing.T) {
+	suite.Long(t, "waits for uploads")
+	t.Parallel()
+	v := &venue{t: t, target: suite.ShortDir(t)}
+	addEntries(v.startUploading(kit.Binary), 10)
+	drill := v.startRestored(kit.Binary, "now")
+	resumeBackup(drill)
+	drill.StopCleanly()
+	kit.WantRun(t, 1, "TAKEOVER` to the original", "backup", "settle", v.target)
+}
+
+func TestTakeoverOutlastsItsClient(t *testing.T) {
+	suite.Long(t, "waits for the former owner")
+	t.Parallel()
+	v := &venue{t: t, target: suite.ShortDir(t)}
+	p := v.startUploading(kit.Binary)
+	addEntries(p, 10)
+	restored := v.startRestored(kit.Binary, "now")
+	p.Kill()
+	c := restored.Client()
+	c.Send("XBACKUP", "TAKEOVER")
+	restored.InLog("the takeover waits")
+	_ = c.Conn.Close()
+	restored.InLog("now owns the history")
+}
+
 func TestRightDiskReversesAnOldImage(t *testing.T) {
 	suite.Long(t, "waits for uploads")
 	t.Parallel()

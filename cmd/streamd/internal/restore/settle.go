@@ -26,6 +26,11 @@ func Settle(ctx context.Context, target objects.Store) (string, error) {
 		return "", fmt.Errorf("history %s of the target's owner has no complete state: "+
 			"wait until its `INFO backup` shows the state ok", owned.shortID())
 	}
+	if !owned.current {
+		if err := checkUploads(ctx, target, owned); err != nil {
+			return "", err
+		}
+	}
 	about := fmt.Sprintf("%v, is current", owned)
 	for _, l := range c.lineages {
 		if l != owned {
@@ -36,4 +41,22 @@ func Settle(ctx context.Context, target objects.Store) (string, error) {
 		return about, nil
 	}
 	return about, c.history.Settle(ctx, owned.last((*record).isEra).Number, time.Now())
+}
+
+// ownerSlack allows for slow uploads, and for the skew of clocks.
+const ownerSlack = 30 * time.Second
+
+// checkUploads returns an error if the owner of a lineage has stopped, as a copy does after a drill.
+func checkUploads(ctx context.Context, target objects.Store, l *lineage) error {
+	era := l.last((*record).isEra)
+	head, err := backup.ListHead(ctx, target, backup.Line{Era: era.Number, Group: era.Shards[0].Group}, 0)
+	if err != nil {
+		return err
+	}
+	if !head.Stopped && time.Since(time.UnixMilli(era.UntilMS()+2*head.IntervalMS)) < ownerSlack {
+		return nil
+	}
+	return fmt.Errorf("the owner of %s, which writes history %s, has not uploaded since %s. After a drill, send "+
+		"`XBACKUP TAKEOVER` to the original server. If this owner has the right data, start it first",
+		target, l.shortID(), ShowMoment(era.UntilMS()))
 }
