@@ -85,7 +85,8 @@ func SpareBytes(m *machine.Machine, o *machine.Object) int64 {
 	if k := o.Groups.Keeping(); k.PassedMS != 0 || k.LettersDueMS != 0 { // those below the mark stay
 		n = min(n, s.Count(o.Groups.Marks.Review, finishedTo(o)))
 	}
-	return max(bytesOfSome(n, s.Len(), s.ResidentBytes()), 1)
+	// Few entries fill their block only in part. SizeBytes alone would count delayed entries too.
+	return max(bytesOfSome(n, s.Len(), min(s.SizeBytes(), 4*s.ResidentBytes())), 1)
 }
 
 // countRoughly counts the entries of s up to an id, but of those on disk only whole bundles.
