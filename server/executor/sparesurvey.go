@@ -6,8 +6,12 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// shedSamples is how many streams are measured for each choice.
-const shedSamples = 16
+// shedSamples is how many streams are measured for each choice. Among more than manyStreams, each
+// choice frees little, so a quarter of them has to do.
+const (
+	shedSamples = 16
+	manyStreams = 1000
+)
 
 // spareSurvey chooses the stream that loses spare data next. It walks over the streams in laps, a
 // few at each choice, and so knows what the others could free.
@@ -59,7 +63,11 @@ func (v *spareSurvey) choose(shards []*shard.Shard, slightBytes, nowMS int64) (x
 // sample measures the next streams, but none beyond the end of the lap. It unlists the streams that
 // have no spare data at all, and reports whether it has met one.
 func (v *spareSurvey) sample(shards []*shard.Shard, nowMS int64) (unlisted bool) {
-	for left := shedSamples; left > 0 && v.shard < len(shards); {
+	left := shedSamples
+	if v.known.streams > manyStreams {
+		left /= 4
+	}
+	for left > 0 && v.shard < len(shards) {
 		var db int
 		var o *machine.Object
 		sh := shards[v.shard]
