@@ -129,6 +129,7 @@ func (s *shedding) choose(need shortage) (*spareSurvey, spareStream) {
 	if s.surveys[need] == nil {
 		s.surveys[need] = &spareSurvey{need: need}
 	}
+	s.surveys[need].noteUsed(s.memory.Used(), s.slightBytes()/2)
 	x, more := s.surveys[need].choose(s.timed.host.Shards(), s.slightBytes(), s.timed.clock.nowMS)
 	if !more {
 		return nil, x

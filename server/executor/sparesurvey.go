@@ -23,7 +23,8 @@ type spareSurvey struct {
 	largest spareStream // it competes with the next samples
 	lap     spareSum    // of the lap under way
 	known   spareSum    // of the last lap
-	lapped  bool        // the first lap has ended
+	lapped  bool        // known is recent
+	minUsed int64       // the least memory in use since the last lap ended; 0: not yet measured
 }
 
 // spareSum adds up the streams that have spare data.
@@ -37,6 +38,14 @@ type spareStream struct {
 
 	finished  bool // it sheds finished entries, not history
 	sizeBytes int64
+}
+
+// noteUsed makes the survey finish its lap at once if the data has grown by more than maxGrowth.
+func (v *spareSurvey) noteUsed(used, maxGrowth int64) {
+	if v.minUsed == 0 || used < v.minUsed {
+		v.minUsed = used
+	}
+	v.lapped = v.lapped && used-v.minUsed <= maxGrowth
 }
 
 // choose returns the stream that should shed, if it knows one. more reports whether the next call
