@@ -7,6 +7,7 @@ import (
 	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/session"
@@ -22,7 +23,7 @@ func functionRows() []Spec {
 			Name:       "function|delete",
 			Arity:      3,
 			Flags:      Write,
-			Frees:      true,
+			Work:       room.Deletions,
 			Tips:       masters,
 			Args:       "library-name",
 			Summary:    "Deletes a library with its functions.",
@@ -44,7 +45,7 @@ func functionRows() []Spec {
 			Name:       "function|flush",
 			Arity:      -2,
 			Flags:      Write,
-			Frees:      true,
+			Work:       room.Deletions,
 			Tips:       masters,
 			Args:       "[ASYNC | SYNC]",
 			Summary:    "Deletes all libraries.",

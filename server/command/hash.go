@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/longdouble"
 )
@@ -141,7 +142,7 @@ func hashRows() []Spec {
 			Name:       "hdel",
 			Arity:      -3,
 			Flags:      Write | Fast,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "2.0.0",
 			Keys:       keyAt(1, KeyRW|KeyDelete),
 			Args:       "key field [field ...]",

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -18,7 +19,7 @@ func fieldExpiryRows() []Spec {
 			Name:    "hgetdel",
 			Arity:   -5,
 			Flags:   Write | Fast,
-			Frees:   true,
+			Work:    room.Deletions,
 			Since:   "8.0.0",
 			Keys:    keyAt(1, KeyRW|KeyAccess|KeyDelete),
 			Args:    "key " + fields,

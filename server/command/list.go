@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -61,7 +62,7 @@ func popRows() []Spec {
 			Name:       name,
 			Arity:      -2,
 			Flags:      Write | Fast,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "1.0.0",
 			Keys:       keyAt(1, keyFlags),
 			Args:       "key [count]",
@@ -76,7 +77,7 @@ func popRows() []Spec {
 			Arity:      -3,
 			Flags:      Write | Blocking,
 			Traits:     Quick,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "2.0.0",
 			Keys:       []KeySpec{{Index: 1, Last: -2, Step: 1, Flags: keyFlags}},
 			Args:       "key [key ...] timeout",
@@ -95,7 +96,7 @@ func popRows() []Spec {
 			Name:       "lmpop",
 			Arity:      -4,
 			Flags:      Write | MovableKeys,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "7.0.0",
 			Keys:       []KeySpec{{Index: 1, Counted: true, Step: 1, Flags: keyFlags}},
 			Args:       "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
@@ -107,7 +108,7 @@ func popRows() []Spec {
 			Name:       "blmpop",
 			Arity:      -5,
 			Flags:      Write | Blocking | MovableKeys,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "7.0.0",
 			Keys:       []KeySpec{{Index: 2, Counted: true, Step: 1, Flags: keyFlags}},
 			Args:       "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
@@ -258,7 +259,7 @@ func elementRows() []Spec {
 			Name:       "lrem",
 			Arity:      4,
 			Flags:      Write,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "1.0.0",
 			Keys:       keyAt(1, KeyRW|KeyDelete),
 			Args:       "key count element",
@@ -270,7 +271,7 @@ func elementRows() []Spec {
 			Name:       "ltrim",
 			Arity:      4,
 			Flags:      Write,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "1.0.0",
 			Keys:       keyAt(1, KeyRW|KeyDelete),
 			Args:       "key start stop",

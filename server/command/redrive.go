@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 )
@@ -35,11 +36,11 @@ func retryRows() []Spec {
 			Parse:      parseXGroupKeys,
 		},
 		{
-			Name:     "xredrive",
-			Arity:    -2,
-			Flags:    Write | DenyOOM | MovableKeys,
-			MayDrain: true,
-			Since:    sinceBroker,
+			Name:  "xredrive",
+			Arity: -2,
+			Flags: Write | DenyOOM | MovableKeys,
+			Work:  room.Redrives,
+			Since: sinceBroker,
 			Keys: append(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyDelete), KeySpec{
 				Keyword:   "TO",
 				StartFrom: 2,

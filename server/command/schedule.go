@@ -9,6 +9,7 @@ import (
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/internal/cron"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/settings"
@@ -36,7 +37,7 @@ func scheduleRows() []Spec {
 			Arity:      4,
 			Flags:      Write,
 			Traits:     Remedy,
-			Frees:      true,
+			Work:       room.Deletions,
 			Keys:       keyAt(2, KeyRW|KeyDelete),
 			Args:       "key name",
 			Summary:    "Deletes a schedule.",

@@ -2,6 +2,7 @@ package command
 
 import (
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -30,7 +31,7 @@ func setRows() []Spec {
 			Name:       "srem",
 			Arity:      -3,
 			Flags:      Write | Fast,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "1.0.0",
 			Keys:       keyAt(1, KeyRW|KeyDelete),
 			Args:       "key member [member ...]",
@@ -53,7 +54,7 @@ func setRows() []Spec {
 			Name:       "spop",
 			Arity:      -2,
 			Flags:      Write | Fast,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "1.0.0",
 			Keys:       keyAt(1, KeyRW|KeyAccess|KeyDelete),
 			Tips:       []string{"nondeterministic_output"},

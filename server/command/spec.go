@@ -5,6 +5,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/acl"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 )
@@ -135,16 +136,18 @@ type Later func(ctx context.Context) (answer func(w *resp.Writer))
 // Spec is one row of the command table. Exactly one of Local, Parse and Step is set, none for a container (but COMMAND,
 // a container that also answers alone).
 type Spec struct {
-	Name      string // lower case; subcommands as "xgroup|create"
-	Arity     int    // counting the name (and the container's); negative: at least
-	Flags     Flags
-	Hidden    Flags     // those of Flags that COMMAND INFO does not show
-	Traits    Traits    // what the gate has to know besides
-	Frees     bool      // it deletes: that is let through while the disk is full, as long as the log can take it
-	AtReserve AtReserve // what becomes of a command with DenyOOM at stream-disk-reserve
-	// MayDrain reports whether workers need the command to drain a full server. Its op then decides
-	// whether it runs despite DenyOOM.
-	MayDrain bool
+	Name   string // lower case; subcommands as "xgroup|create"
+	Arity  int    // counting the name (and the container's); negative: at least
+	Flags  Flags
+	Hidden Flags  // those of Flags that COMMAND INFO does not show
+	Traits Traits // what the gate has to know besides
+	// Work decides what becomes of the command when memory or disk are short. A row that names none
+	// gets the class that its Flags imply.
+	Work room.Work
+	// Frees, AtReserve and MayDrain are the released way to say Work. Only a new table reads them.
+	Frees     bool
+	AtReserve AtReserve
+	MayDrain  bool
 	// Step is carried out by the executor.
 	Step      Step
 	Container bool // has subcommands

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -41,9 +42,9 @@ func stringRows() []Spec {
 			Parse:   setExParser("psetex", 1)},
 		{Name: "get", Arity: 2, Flags: ReadOnly | Fast, Since: "1.0.0", Keys: keyAt(1, KeyRO|KeyAccess),
 			Args: "key", Summary: "Returns a string, nil if there is none.", Parse: parseKey(machine.Get)},
-		{Name: "getdel", Arity: 2, Flags: Write | Fast, Frees: true, Since: "6.2.0", Keys: keyAt(1, KeyRW|KeyAccess|KeyDelete),
+		{Name: "getdel", Arity: 2, Flags: Write | Fast, Work: room.Deletions, Since: "6.2.0", Keys: keyAt(1, KeyRW|KeyAccess|KeyDelete),
 			Args: "key", Summary: "Returns a string and deletes it.", Parse: parseKey(machine.GetDel)},
-		{Name: "delex", Arity: -2, Flags: Write | Fast, Frees: true, Since: "8.4.0", Keys: keyAt(1, KeyRW|KeyDelete|KeyVariable),
+		{Name: "delex", Arity: -2, Flags: Write | Fast, Work: room.Deletions, Since: "8.4.0", Keys: keyAt(1, KeyRW|KeyDelete|KeyVariable),
 			Args:       "key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
 			Summary:    "Deletes a string if its value, or the digest of it, meets a condition.",
 			Complexity: "O(N) for N bytes compared or digested", Parse: parseDelEx},

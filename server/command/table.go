@@ -38,6 +38,7 @@ func newTable(rows []Spec) *Table {
 			panic(fmt.Sprintf("command table: %q does not say on which connections it can be carried out", s.Name))
 		}
 		s.ID, s.Table = i, t
+		s.classify()
 		s.Cats |= impliedCategories(s.Flags&^s.Hidden, s.Cats)
 		switch {
 		case s.OptionKeys != nil || s.KeySets != nil || s.Channels != 0: // one key does not decide

@@ -10,6 +10,7 @@ import (
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/internal/totals"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/settings"
@@ -37,7 +38,7 @@ func totalRows() []Spec {
 			Arity:      4,
 			Flags:      Write,
 			Traits:     Remedy,
-			Frees:      true,
+			Work:       room.Deletions,
 			Keys:       keyAt(2, KeyRW|KeyDelete),
 			Args:       "key name",
 			Summary:    "Deletes a total with its open windows.",

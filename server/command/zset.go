@@ -1,6 +1,9 @@
 package command
 
-import "github.com/streamd/streamd/server/machine"
+import (
+	"github.com/streamd/streamd/server/internal/room"
+	"github.com/streamd/streamd/server/machine"
+)
 
 // Complexities that several commands share.
 const (
@@ -41,7 +44,7 @@ func zsetRows() []Spec {
 			Name:       "zrem",
 			Arity:      -3,
 			Flags:      Write | Fast,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "1.2.0",
 			Keys:       keyAt(1, KeyRW|KeyDelete),
 			Args:       "key member [member ...]",
@@ -166,7 +169,7 @@ func zsetRangeRows() []Spec {
 			Name:       name,
 			Arity:      4,
 			Flags:      Write,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      since,
 			Keys:       keyAt(1, KeyRW|KeyDelete),
 			Args:       args,
@@ -222,7 +225,7 @@ func zsetPopRows() []Spec {
 			Name:       name,
 			Arity:      -2,
 			Flags:      Write | Fast,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "5.0.0",
 			Keys:       keyAt(1, access),
 			Args:       "key [count]",
@@ -236,7 +239,7 @@ func zsetPopRows() []Spec {
 			Name:       name,
 			Arity:      -3,
 			Flags:      Write | Blocking | Fast,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "5.0.0",
 			Keys:       []KeySpec{{Index: 1, Last: -2, Step: 1, Flags: access}},
 			Args:       "key [key ...] timeout",
@@ -254,7 +257,7 @@ func zsetPopRows() []Spec {
 			Name:       "zmpop",
 			Arity:      -4,
 			Flags:      Write | MovableKeys,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "7.0.0",
 			Keys:       []KeySpec{{Index: 1, Counted: true, Step: 1, Flags: access}},
 			Args:       "numkeys key [key ...] <MIN | MAX> [COUNT count]",
@@ -266,7 +269,7 @@ func zsetPopRows() []Spec {
 			Name:       "bzmpop",
 			Arity:      -5,
 			Flags:      Write | Blocking | MovableKeys,
-			Frees:      true,
+			Work:       room.Deletions,
 			Since:      "7.0.0",
 			Keys:       []KeySpec{{Index: 2, Counted: true, Step: 1, Flags: access}},
 			Args:       "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]",

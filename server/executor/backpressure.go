@@ -8,9 +8,11 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/internal/spill"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
+	"github.com/streamd/streamd/server/shard"
 )
 
 // backPressure is the part of the executor that delays or refuses commands that add data faster
@@ -83,10 +85,11 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 		return err
 	}
 	refused := func(q session.Queued) bool { return b.reserveRefuses(q.Spec.(*command.Spec)) }
-	acks := func(q session.Queued) bool { return q.Spec.(*command.Spec).AtReserve == command.ReserveAcks }
+	acks := func(q session.Queued) bool { return q.Spec.(*command.Spec).Work == room.Acks }
 	exec := spec.Step == command.StepExec
 	// Only EXEC can tell whether a transaction acknowledges, so its commands are queued until then.
-	lends := c.s.Multi && spec == c.spec && !b.spill.ReserveSpent() && (!exec || slices.ContainsFunc(c.s.Queue, acks))
+	lends := c.s.Multi && spec == c.spec && room.Results.OnDisk(b.spill.Stage()) == room.Runs &&
+		(!exec || slices.ContainsFunc(c.s.Queue, acks))
 	if !lends && (b.reserveRefuses(spec) || exec && slices.ContainsFunc(c.s.Queue, refused)) {
 		return err
 	}
@@ -94,9 +97,12 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 }
 
 func (b *backPressure) reserveRefuses(spec *command.Spec) bool {
-	const adds = command.Write | command.DenyOOM
-	return spec.Flags&adds == adds &&
-		(spec.AtReserve == command.ReserveRefuses || spec.AtReserve == command.ReserveLends && b.spill.ReserveSpent())
+	return spec.Work.OnDisk(max(b.spill.Stage(), room.Full)) == room.Stops
+}
+
+// takesLastRoom reports whether a write runs although the log of its shard refuses others.
+func takesLastRoom(spec *command.Spec, sh *shard.Shard) bool {
+	return spec.Flags&command.Write != 0 && spec.Work.OnDisk(room.Critical) == room.Runs && sh.HasLastRoom()
 }
 
 // admitEntries calls Spiller.Admit, and wakes the loop that calls Tick if the spiller has more
@@ -160,7 +166,7 @@ func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
 func (b *backPressure) delaysPiece(spec *command.Spec) bool {
 	b.memory.CollectIfFull()
 	return spec.Flags&command.Write != 0 && b.memory.SnapshotFills(b.clock.uptime) ||
-		spec.MayDrain && b.spill.Active() && !b.admitEntries(streams.RedrivePieceBytes)
+		spec.Work == room.Redrives && b.spill.Active() && !b.admitEntries(streams.RedrivePieceBytes)
 }
 
 // startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait

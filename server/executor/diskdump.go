@@ -24,11 +24,11 @@ func roomForDump(ex *Executor, c *call) error {
 	if o.Stream.DataBytes() > machine.MaxStringBytes {
 		return resp.ErrStringTooLong
 	}
-	if !ex.memory.HasRoom(int(size)) {
+	if !ex.memory.Reserve(int(size)) {
 		return resp.Error(
 			fmt.Sprintf("OOM a DUMP of this stream needs %d MiB, more than the process has left: "+
 				"use MIGRATE or streamd backup", size>>20+1))
 	}
-	ex.memory.Freed(int(size))
+	ex.memory.Release(int(size))
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/stream"
@@ -16,7 +17,7 @@ import (
 // drains reports whether a command that lacks memory runs all the same, because it leads to less
 // data. It overwrites c.op.
 func (b *backPressure) drains(c *call) bool {
-	if c.s.Multi || !c.spec.MayDrain {
+	if c.s.Multi || c.spec.Work.InMemory(room.Full) != room.Bounded {
 		return false
 	}
 	c.op.Reset()
@@ -24,7 +25,8 @@ func (b *backPressure) drains(c *call) bool {
 		return false
 	}
 	c.op.DB = c.s.DB
-	return opSteps[c.op.Kind].drains(b, c.shard.Machine, &c.op)
+	drains := opSteps[c.op.Kind].drains
+	return drains != nil && drains(b, c.shard.Machine, &c.op)
 }
 
 // startsWorker admits XGROUP CREATE and CREATECONSUMER. Each takes few bytes, but there may be
@@ -32,7 +34,7 @@ func (b *backPressure) drains(c *call) bool {
 func startsWorker(b *backPressure, m *machine.Machine, op *machine.Op) bool {
 	o, g := streams.GroupAt(m, op.DB, op.Key, op.Group)
 	switch {
-	case b.memory.Room(m, op.DB) > 1:
+	case b.memory.Stage() < room.Overfull:
 		return true
 	case o == nil:
 		return false
@@ -57,7 +59,7 @@ func redriveDrains(_ *backPressure, m *machine.Machine, op *machine.Op) bool {
 const criticalCount = 1000
 
 func boundDelivery(ex *Executor, c *call) error {
-	if !ex.memory.Critical() {
+	if !ex.memory.NearFull() || room.Deliveries.InMemory(ex.memory.Stage()) == room.Runs {
 		return nil
 	}
 	return criticalDelivery(c.shard.Machine, &c.op, ex.nowMS)

@@ -164,7 +164,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.Write != 0 && !across || spec.Traits.Has(command.ChecksLog) && !ex.replicated {
-		if err := c.shard.Writable(); err != nil && (!spec.Frees || !c.shard.HasLastRoom()) {
+		if err := c.shard.Writable(); err != nil && !takesLastRoom(spec, c.shard) {
 			return err
 		}
 	}

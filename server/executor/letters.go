@@ -39,12 +39,12 @@ func (b *backPressure) shortenFailure(m *machine.Machine, op *machine.Op) {
 	if b.memory.Refuses(m, op.DB) != nil {
 		op.SetFailure(streams.ErrorLine(op.Failure()))
 	}
-	room, limited := b.memory.ErrorRoom()
+	budget := b.memory.Budget()
 	_, g := streams.GroupAt(m, op.DB, op.Key, op.Group)
-	if !limited || g == nil {
+	if budget.DataBytes() == 0 || g == nil {
 		return
 	}
-	wholeBytes := room / wholeShare
+	wholeBytes := budget.ErrorBytes(b.memory.Used()) / wholeShare
 	lineBytes := 2 * wholeBytes
 	if !b.memory.Critical() {
 		wholeBytes += minWholeBytes

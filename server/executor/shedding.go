@@ -5,6 +5,7 @@ import (
 
 	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/internal/spill"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/shard"
@@ -85,20 +86,21 @@ func (s *shedding) beforeCommand(cost int) {
 
 // makeRoom is called when a command lacks memory. It reports whether the command should try again.
 func (s *shedding) makeRoom() bool {
-	return s.run(true) || s.memory.Used() <= s.memory.Most()
+	return s.run(true) || s.memory.Stage() < room.Full
 }
 
 // shortage returns what has to leave the memory. Entries that can move to disk do that instead,
 // until a command is about to be refused.
 func (s *shedding) shortage(refuses bool) shortage {
-	if !s.memory.Crowded() {
+	stage := s.memory.Stage()
+	if room.Finished.InMemory(stage) == room.Runs {
 		return shortage{}
 	}
-	tight, stay := s.memory.Tight(), !s.spill.Spills()
+	tight, stay := stage >= room.Tight, !s.spill.Spills()
 	return shortage{
 		resident: stay || tight,
 		bundled:  stay || tight && refuses,
-		history:  tight,
+		history:  room.History.InMemory(stage) == room.Stops,
 		urgent:   refuses || s.memory.Most()-s.memory.Used() < max(s.memory.Most()/shedShare, 2*lookBytes),
 	}
 }

@@ -32,7 +32,7 @@ func (c *conn) growLater() bool {
 		c.tooLarge = true
 		return false
 	}
-	if c.l.executor.Memory().HasRoom(size) {
+	if c.l.executor.Memory().Reserve(size) {
 		c.largeBytes += size
 	} else if c.parser.Partial() {
 		return false
@@ -55,7 +55,7 @@ func (c *conn) countLarge() {
 		size = cap(c.in)
 	}
 	if size != c.largeBytes && !c.growing {
-		c.l.executor.Memory().Freed(c.largeBytes - size)
+		c.l.executor.Memory().Release(c.largeBytes - size)
 		c.largeBytes = size
 	}
 }

@@ -95,7 +95,7 @@ func (w *Watch) SnapshotFills(age time.Duration) bool {
 		b.measuredAt = age
 		w.watchProcess(w.Used(), readHeap())
 	}
-	fills := w.Critical() && p.live-p.used-b.besides > p.limit/100
+	fills := w.Critical() && p.Live-p.Data-b.besides > p.Limit/100
 	if fills {
 		b.wasOn.Store(true)
 	}

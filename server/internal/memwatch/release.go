@@ -21,8 +21,8 @@ type heapWatch struct {
 	last       memorySum
 }
 
-// Released counts bytes of client buffers that are no longer needed.
-func (w *Watch) Released(bytes int) { w.heap.released += int64(bytes) }
+// Dropped counts bytes of client buffers that are no longer needed.
+func (w *Watch) Dropped(bytes int) { w.heap.released += int64(bytes) }
 
 // Tick measures the heap, and runs the garbage collector once the heap has grown beyond maxmemory
 // by an eighth. Go by itself would wait until the heap is twice as large as after the last run.
@@ -67,11 +67,12 @@ func (w *Watch) giveBack(used int64, h goHeap, age time.Duration) {
 	}
 	deleted := h.live >= 2*minGarbage && h.live >= 4*used && h.live > w.heap.stays.Load()+minGarbage
 	written := calm && h.more()+h.free > max(minGarbage/2, h.live/8)
-	if !deleted && !written && w.heap.released < max(2*minGarbage, used) && !w.process.lacks() {
+	lacks := w.process.full || w.reservations.refused.Load()
+	if !deleted && !written && w.heap.released < max(2*minGarbage, used) && !lacks {
 		return
 	}
 	w.heap.gaveBack, w.heap.released = age, 0
-	w.process.refused.Store(false)
+	w.reservations.refused.Store(false)
 	w.heap.collecting.Store(true)
 	go func() {
 		debug.FreeOSMemory()

@@ -37,6 +37,7 @@ type Watch struct {
 	options      Options
 	heap         heapWatch
 	process      processMemory
+	reservations reservations
 	bundles      bundleMemory
 	backPressure backPressure
 }
@@ -85,7 +86,7 @@ func (w *Watch) Refuses(m *machine.Machine, db int) error {
 
 // MemoryRefuses is Refuses without DiskRefuses.
 func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
-	limit, process := w.settings.MaxMemory(), w.process.maxBytes
+	limit, process := w.settings.MaxMemory(), w.process.budget.ProcessBytes
 	if limit == 0 && process == 0 {
 		return nil
 	}

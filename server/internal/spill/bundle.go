@@ -3,6 +3,7 @@ package spill
 import (
 	"time"
 
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -85,7 +86,7 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 			p.chosen = nil
 		}
 		entries, _ := sh.Machine.EntryBytes()
-		if entries <= limit || !sh.MayBundle() || s.reserve.spent && s.atReserve(sh) {
+		if entries <= limit || !sh.MayBundle() || s.Stage() >= room.Overfull && s.atReserve(sh) {
 			continue
 		}
 		p.pressedUntil = uptime + pressedFor

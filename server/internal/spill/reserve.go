@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/settings"
 	"github.com/streamd/streamd/server/shard"
@@ -14,24 +15,15 @@ import (
 // ErrReserve is the reply, while disk space is short, to the commands that maxmemory would refuse.
 const ErrReserve resp.Error = "OOM command not allowed when free disk space < 'stream-disk-reserve'." + oom.Quote
 
-// autoReserve returns the default reserve. usable is the free space plus the server's own files,
-// which is less than the volume if others share it.
-func autoReserve(usable, snapshots int64) int64 { return min(1<<30+2*snapshots, usable/8+snapshots) }
-
 // reserve is the result of the last check of the free disk space.
 type reserve struct {
 	full   atomic.Bool // less than the reserve is free
 	scarce atomic.Bool // less than half of it is free
 	bytes  atomic.Int64
 
-	// After the reserve is reached, workers may still add their results until half of it is spent.
-	// The growth of the data counts too, because a leader does not know the free space of its
-	// followers.
-	reached   bool  // on this node, or on nodes that a shard needs for its majority
-	dataBytes int64 // size of the state and the bundles when the reserve was reached
-	spent     bool
-
-	near bool // less than twice the reserve is free
+	near      bool // the disk of this node is at least room.Crowded
+	stage     room.Stage
+	dataBytes int64 // size of the state and the bundles when the stage became room.Full
 }
 
 // Full reports whether this node has bundles, and less free disk space than its reserve. Any
@@ -65,7 +57,7 @@ func (s *Spiller) snapshotBytes() (n int64) {
 // reserveBytes returns the reserve in force, and the default one.
 func (s *Spiller) reserveBytes(free int64) (wanted, auto int64) {
 	snapshots := s.snapshotBytes()
-	auto = autoReserve(free+s.store.Stats().FileBytes+s.host.Shards()[0].LogBytes()+snapshots, snapshots)
+	auto = room.DefaultReserve(free+s.store.Stats().FileBytes+s.host.Shards()[0].LogBytes()+snapshots, snapshots)
 	if n := s.options.Settings.StreamDiskReserve(); n != settings.Auto {
 		return n, auto
 	}
@@ -76,14 +68,14 @@ func (s *Spiller) atReserve(sh *shard.Shard) bool { return s.Full() || s.host.Pe
 
 // WantedBytes returns how many bytes of bundles should go, so that the reserve refuses no write.
 func (s *Spiller) WantedBytes() int64 {
-	if !s.reserve.near && !s.reserve.reached {
+	if room.Finished.OnDisk(s.reserve.stage) == room.Runs {
 		return 0
 	}
 	return max(s.Reserve(), s.store.Stats().FileBytes/16)
 }
 
-// ReserveSpent reports whether the results of workers get ErrReserve too.
-func (s *Spiller) ReserveSpent() bool { return s.reserve.spent }
+// Stage returns the stage of this node's disk, or of those that a shard needs for its majority.
+func (s *Spiller) Stage() room.Stage { return s.reserve.stage }
 
 // checkReserve compares the free disk space with the reserve.
 func (s *Spiller) checkReserve(hasBundles bool) {
@@ -94,9 +86,10 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	} else {
 		s.reserve.bytes.Store(0)
 	}
-	full := hasBundles && known && free < wanted
-	s.reserve.near = hasBundles && known && free/2 < wanted
-	s.reserve.scarce.Store(full && free < wanted/2)
+	disk := room.Disk{Guarded: hasBundles && known, Free: free, Reserve: wanted, DefaultReserve: auto}
+	full := disk.Below(wanted)
+	s.reserve.near = disk.Stage() >= room.Crowded
+	s.reserve.scarce.Store(disk.Below(wanted / 2))
 	switch was := s.reserve.full.Swap(full); {
 	case full && !was:
 		s.options.Logger.Warn("free disk space is below stream-disk-reserve: "+
@@ -106,12 +99,13 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 		s.options.Logger.Info("stream-disk-reserve no longer refuses commands", "free", free, "reserve", wanted)
 	}
 	r, data := &s.reserve, s.host.StateBytes()+s.store.Stats().FileBytes
-	if !r.reached {
+	if r.stage < room.Full {
 		r.dataBytes = data
 	}
-	r.reached = slices.ContainsFunc(s.host.Shards(), s.atReserve)
-	r.spent = full && free < min(wanted, auto)/2 || r.reached && data-r.dataBytes > wanted/2
-	if r.reached {
+	disk.PeersFull = slices.ContainsFunc(s.host.Shards(), s.host.PeersLackRoom)
+	disk.Grown = data - r.dataBytes
+	r.stage = disk.Stage()
+	if r.stage >= room.Full {
 		s.options.Memory.AlsoRefuse(s.refuses)
 	} else {
 		s.options.Memory.AlsoRefuse(nil)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/shard"
 	"github.com/streamd/streamd/stream"
@@ -82,7 +83,7 @@ func (s *Spiller) stepScrub() {
 		c.done, c.err = true, errors.New("the shard has another leader now")
 	case sh.Level < machine.PurgeLevel:
 		c.done, c.err = true, fmt.Errorf("the shard is below feature level %d", machine.PurgeLevel)
-	case sh.MayRewrite() && s.writerHasRoom(true) && !s.reserve.spent:
+	case sh.MayRewrite() && s.writerHasRoom(true) && s.Stage() < room.Overfull:
 		c.ranAt = s.host.Age()
 		for n := 0; n < scrubbedAtOnce && !c.done; n++ {
 			if len(c.keys) == 0 {

@@ -1,0 +1,27 @@
+package memwatch
+
+import "sync/atomic"
+
+// reservations counts the large temporary uses of memory. Loops access it without the lock.
+type reservations struct {
+	bytes    atomic.Int64
+	maxBytes atomic.Int64 // room.Budget.TemporaryBytes
+	refused  atomic.Bool  // a reservation was refused since memory was last given back
+}
+
+// Reserve reports whether the process has memory for size more bytes. If so, they count as used
+// until Release is called. Any goroutine may call it.
+func (w *Watch) Reserve(size int) bool {
+	r := &w.reservations
+	reserved := r.bytes.Add(int64(size))
+	if limit := r.maxBytes.Load(); limit == 0 || reserved < limit {
+		return true
+	}
+	r.bytes.Add(int64(-size))
+	r.refused.Store(true)
+	return false
+}
+
+// Release ends a reservation, because its bytes are now garbage or belong to a value. Any goroutine
+// may call it.
+func (w *Watch) Release(size int) { w.reservations.bytes.Add(int64(-size)) }
