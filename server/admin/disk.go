@@ -29,6 +29,8 @@ func infoDisk(r *infoReport) {
 		ago = max(r.node.Host.NowMS()-d.RefusedMS, 0) / 1000
 	}
 	r.number("stream_memory_refused_seconds_ago", ago)
+	_, stage := r.node.Stages()
+	r.text("disk_stage", stage.String())
 }
 
 // maxDelayMS bounds DEBUG BUNDLES DELAY.

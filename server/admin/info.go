@@ -262,6 +262,8 @@ func infoMemory(r *infoReport) {
 	r.number("mem_aof_buffer", r.log.BufferLength)
 	r.text("mem_allocator", "go")
 	r.zeros("active_defrag_running", "lazyfree_pending_objects", "lazyfreed_objects")
+	stage, _ := r.node.Stages()
+	r.text("memory_stage", stage.String())
 }
 
 // secondsIf is how long something has been going on, -1 if it is not.

@@ -246,3 +246,10 @@ func TestMemoryRulesWaitForLevel6(t *testing.T) {
 		}
 	}
 }
+
+func TestInfoShowsTheStage(t *testing.T) {
+	r := newRig(t, "maxmemory", "2mb")
+	r.playLines("INFO memory disk => …memory_stage:ample…disk_stage:ample…")
+	r.fillUp("SET k# " + kilobyte)
+	r.play("INFO memory => …memory_stage:full…\nCONFIG SET maxmemory 1mb\nINFO memory => …memory_stage:overfull…")
+}

@@ -219,6 +219,12 @@ func nodeMetrics() []metric[*view] {
 				}
 			},
 		},
+		{"streamd_stage", gauge, "How full the memory or the disk is: 0 ample, 1 crowded, 2 tight, 3 full, 4 overfull, 5 critical.",
+			[]string{"resource"}, func(v *view, out *values) {
+				memory, disk := v.Stages()
+				out.set(float64(memory), "memory")
+				out.set(float64(disk), "disk")
+			}},
 		{"streamd_keys", gauge, "Keys by database.", []string{"db"}, readKeys},
 		{
 			"streamd_keys_expired_total",

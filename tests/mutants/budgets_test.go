@@ -1,0 +1,32 @@
+package mutants
+
+// budgets are mistakes in the model of memory and disk.
+func budgets() []mutant {
+	const table = "server/internal/room/work.go"
+	return []mutant{
+		{
+			name: "workers cannot hand on results in a full server", pkg: "server/executor", test: "TestWorkersDrainAFullServer",
+			edits: []edit{{table, "Results:    {Full, never,", "Results:    {never, Full,"}},
+		},
+		{
+			name: "pending entries have no bound", pkg: "server/executor", test: "TestFullProcessBoundsPendingEntries",
+			edits: []edit{{table, "Deliveries: {Critical,", "Deliveries: {never,"}},
+		},
+		{
+			name: "dead letters have no bound", pkg: "server/executor", test: "TestLettersWaitForMemory",
+			edits: []edit{{table, "Letters:    {Overfull,", "Letters:    {never,"}},
+		},
+		{
+			name: "finished entries make no room", pkg: "server/executor", test: "TestSpareDataMakesRoom",
+			edits: []edit{{table, "Finished:   {never, Crowded,", "Finished:   {never, never,"}},
+		},
+		{
+			name: "workers cannot start at the disk's reserve", pkg: "server", test: "TestWorkersAtReserve",
+			edits: []edit{{table, "Starts:     {Full, never, Critical}", "Starts:     {Full, never, Full}"}},
+		},
+		{
+			name: "data since the last collection is not counted", pkg: "server/internal/room", test: "TestProcessBudget",
+			edits: []edit{{"server/internal/room/memory.go", "-max(used-p.Data, 0)", ""}},
+		},
+	}
+}
