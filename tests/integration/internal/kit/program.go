@@ -21,6 +21,8 @@ var (
 	PlainBinary string
 )
 
+var givenBinary = flag.String("streamd", "", "absolute path of a program to test instead of this checkout's")
+
 // Main builds streamd and runs the tests of a package.
 func Main(m *testing.M) {
 	if err := runTests(m); err != nil {
@@ -39,7 +41,12 @@ func runTests(m *testing.M) error {
 	defer func() { _ = os.RemoveAll(dir) }()
 
 	PlainBinary = filepath.Join(dir, "streamd")
-	if err := suite.BuildProgram(PlainBinary, nil); err != nil {
+	if *givenBinary != "" {
+		err = os.Symlink(*givenBinary, PlainBinary)
+	} else {
+		err = suite.BuildProgram(PlainBinary, nil)
+	}
+	if err != nil {
 		return err
 	}
 	Binary = PlainBinary
