@@ -51,7 +51,7 @@ func (w *jsonWriter) value(v lua.Value, depth int) {
 	default:
 		w.refuse(v, "type not supported")
 	}
-	if len(w.b) > w.L.MaxString {
+	if w.L.TooLong(len(w.b)) {
 		w.L.Fail(lua.TooLarge)
 	}
 }
@@ -159,7 +159,7 @@ func (w *jsonWriter) text(s string) {
 				b = append(b, c)
 			}
 		}
-		if i%piece == 0 && len(b) > w.L.MaxString { // b can become six times as long as s
+		if i%piece == 0 && w.L.TooLong(len(b)) { // b can become six times as long as s
 			w.L.Fail(lua.TooLarge)
 		}
 	}

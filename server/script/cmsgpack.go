@@ -53,7 +53,7 @@ type msgpackWriter struct {
 
 func (w *msgpackWriter) value(v lua.Value, depth int) {
 	text, _ := v.AsString()
-	if len(w.b)+len(text) > w.L.MaxString {
+	if w.L.TooLong(len(w.b) + len(text)) {
 		w.L.Fail(lua.TooLarge)
 	}
 	switch v.Kind() {

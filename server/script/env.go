@@ -69,6 +69,7 @@ func baseEnvironment(main string) *environment {
 	v.globals.Meta = lockedTable(L, map[string]lua.Go{"__index": missingGlobal}, nil)
 	L.Globals, L.Strings = v.globals, lockedTable(L, nil, map[string]lua.Value{"__index": texts})
 	L.Main, L.MaxString, L.Alert, L.Interrupt = main, longestBytes, &v.dog.ask, v.dog.check
+	L.Allocate = v.dog.allocate
 	return v
 }
 

@@ -87,7 +87,7 @@ func reverse(L *lua.State) int {
 // repeat is string.rep.
 func repeat(L *lua.State) int {
 	text, n := L.CheckString(1), max(L.CheckInt(2), 0)
-	if len(text)*n > L.MaxString {
+	if L.TooLong(len(text) * n) {
 		L.Fail(lua.TooLarge)
 	}
 	if text == "" {
@@ -198,7 +198,7 @@ func gsub(L *lua.State) int {
 		} else {
 			break
 		}
-		if len(b) > L.MaxString {
+		if L.TooLong(len(b)) {
 			L.Fail(lua.TooLarge)
 		}
 		if anchored {
@@ -254,7 +254,7 @@ func appendTemplate(L *lua.State, b []byte, template string, m *matcher, s, end 
 		default:
 			b = append(b, digit)
 		}
-		if len(b) > L.MaxString {
+		if L.TooLong(len(b)) {
 			L.Fail(lua.TooLarge)
 		}
 	}
@@ -281,7 +281,7 @@ func format(L *lua.State) int {
 		if n == len(rest) {
 			L.Fail("invalid option '%%' to 'format'")
 		}
-		if b, template = appendFormatted(L, b, rest[:n], rest[n], arg), rest[n+1:]; len(b) > L.MaxString {
+		if b, template = appendFormatted(L, b, rest[:n], rest[n], arg), rest[n+1:]; L.TooLong(len(b)) {
 			L.Fail(lua.TooLarge)
 		}
 	}

@@ -115,7 +115,7 @@ func structPack(L *lua.State) int {
 			if len(text) < size {
 				L.ArgError(arg, "string too short")
 			}
-			if len(b)+size > L.MaxString {
+			if L.TooLong(len(b) + size) {
 				L.Fail(lua.TooLarge)
 			}
 			b = append(b, text[:size]...)

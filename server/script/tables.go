@@ -41,7 +41,7 @@ func concat(L *lua.State) int {
 		if !ok {
 			L.Fail("invalid value (%s) at index %d in table for 'concat'", v.Kind(), i)
 		}
-		if len(b)+len(text)+len(separator) > L.MaxString {
+		if L.TooLong(len(b) + len(text) + len(separator)) {
 			L.Fail(lua.TooLarge)
 		}
 		b = append(b, text...)

@@ -77,7 +77,7 @@ func (d *watchdog) check() error {
 	defer d.mu.Unlock()
 	if d.reason == nil {
 		d.ask.Store(false)
-		d.checkHeap()
+		d.checkHeap(0)
 	}
 	if d.reason == nil && d.limit > 0 && d.passed >= d.next {
 		d.measure()
@@ -174,7 +174,7 @@ func loadRoom() (bytes, maxHeapBytes int64) {
 	metrics.Read(live)
 	heap := int64(live[0].Value.Uint64())
 	bytes = max((debug.SetMemoryLimit(-1)-heap)/4, minLoadBytes)
-	return bytes, heap + bytes
+	return bytes, heap + 3*bytes
 }
 
 func (d *watchdog) exceedsHeap(size uint64) bool {
@@ -193,13 +193,24 @@ func freeAfter(reason error) {
 	}
 }
 
-// checkHeap ends the script if the heap is too large even without its garbage.
-func (d *watchdog) checkHeap() {
-	if !d.exceedsHeap(heapBytes()) {
+// allocate implements lua.State.Allocate.
+func (d *watchdog) allocate(bytes int) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.active {
+		return true
+	}
+	d.checkHeap(uint64(bytes))
+	return d.reason == nil
+}
+
+// checkHeap ends the script if the heap has no room for more bytes, even without its garbage.
+func (d *watchdog) checkHeap(more uint64) {
+	if !d.exceedsHeap(heapBytes() + more) {
 		return
 	}
 	runtime.GC()
-	if d.exceedsHeap(heapBytes()) {
+	if d.exceedsHeap(heapBytes() + more) {
 		d.endLocked(errNoMemory)
 	}
 }

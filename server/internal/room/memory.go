@@ -14,8 +14,9 @@ const (
 )
 
 // minHeadroom is the least size of the rest, unless it would be more than half of the limit. The
-// runtime and a start need about as much in a small process as in a large one.
-const minHeadroom = 48 << 20
+// runtime and a start need about as much in a small process as in a large one. Small objects add up
+// to half of it.
+const minHeadroom = 32 << 20
 
 // The rest grows by 1/scannedShare of the bytes that a collection has to scan. Those are mostly
 // small objects, for which the runtime needs 7 % on top. They also make a collection slow, so much
@@ -47,7 +48,8 @@ func (p Process) Budget(used int64) Budget {
 	if p.Limit <= 0 {
 		return Budget{}
 	}
-	live := min(p.Limit/100*dataPercent-p.Scanned/scannedShare, max(p.Limit-minHeadroom, p.Limit/2))
+	headroom := minHeadroom + min(p.Scanned, minHeadroom)/2
+	live := min(p.Limit/100*dataPercent-p.Scanned/scannedShare, max(p.Limit-headroom, p.Limit/2))
 	return Budget{
 		Limit:          p.Limit,
 		ProcessBytes:   max(live-max(p.Live-p.Data, 0), 1),
@@ -107,14 +109,14 @@ func (b Budget) ErrorBytes(used int64) int64 { return max(b.DataBytes()/8*7-used
 // minScriptBytes is what a script may take however full the process is.
 const minScriptBytes = 4 << 20
 
-// ScriptBytes returns how many bytes a script may take, and the size of the heap with them. Both are
-// 0 without a Limit. A script gets a quarter of what is not reserved, because a table needs three
-// times its size while it grows.
+// ScriptBytes returns the size of a script's longest string, and how large it may make the heap. Both
+// are 0 without a Limit. A script may take three quarters of what is not reserved. The rest is for
+// its entry in the log, and for the small allocations between two measurements.
 func (b Budget) ScriptBytes(reserved int64) (bytes, heapBytes int64) {
 	if b.Limit == 0 {
 		return 0, 0
 	}
 	free := b.TemporaryBytes - reserved
 	bytes = max(free/4, minScriptBytes)
-	return bytes, b.Limit/100*temporaryPercent - free + bytes
+	return bytes, b.Limit/100*temporaryPercent - free + max(free/4*3, 2*bytes)
 }

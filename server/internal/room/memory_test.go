@@ -13,6 +13,7 @@ func TestProcessBudget(t *testing.T) {
 		"entries":           {Process{Limit: 1000 * mib}, 0, 800, 900},
 		"small objects":     {Process{Limit: 1000 * mib, Scanned: 560 * mib}, 0, 730, 900},
 		"a small container": {Process{Limit: 128 * mib, Scanned: 60 * mib}, 0, 80, 115},
+		"a small backlog":   {Process{Limit: 128 * mib}, 0, 96, 115},
 		"a tiny container":  {Process{Limit: 64 * mib, Scanned: 20 * mib}, 0, 32, 57},
 		"buffers":           {Process{Limit: 1000 * mib, Live: 300 * mib, Data: 200 * mib}, 200, 700, 600},
 		"new data":          {Process{Limit: 1000 * mib, Live: 200 * mib, Data: 200 * mib}, 500, 800, 400},

@@ -250,7 +250,7 @@ func (L *State) join(at *site, parts []Value) Value {
 		}
 		size += len(parts[i].text())
 	}
-	if size > L.MaxString {
+	if L.TooLong(size) {
 		L.failAt(at, TooLarge)
 	}
 	L.poll(at) // a few lines can make gigabytes

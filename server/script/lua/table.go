@@ -206,6 +206,7 @@ func (L *State) SetAt(t *Table, i int, value Value) {
 // add appends a pair, for which t has room.
 func (L *State) add(t *Table, key, value Value) {
 	if len(t.pairs) == cap(t.pairs) {
+		L.ask(int(t.room) * int(unsafe.Sizeof(pair{})))
 		t.pairs = append(L.arena.pairs.take(max(int(t.room), 4))[:0], t.pairs...)
 	}
 	t.pairs, t.numbers = append(t.pairs, pair{key, value}), t.numbers || key.isNumber()
@@ -311,6 +312,7 @@ func (t *Table) listSize(key Value) (size int) {
 func (L *State) setListSize(t *Table, size int) {
 	switch {
 	case size > cap(t.list), size < cap(t.list)/4:
+		L.ask(size * int(unsafe.Sizeof(Nil)))
 		list := L.arena.values.take(max(size, 4))[:size]
 		copy(list, t.list)
 		t.list = list
@@ -325,6 +327,7 @@ func (L *State) setListSize(t *Table, size int) {
 // Append appends a value to a table that only has a list, however the list has grown.
 func (L *State) Append(t *Table, value Value) {
 	if n := len(t.list); n == cap(t.list) {
+		L.ask(2 * n * int(unsafe.Sizeof(Nil)))
 		t.list = append(L.arena.values.take(max(2*n, 4))[:0], t.list...)
 	}
 	t.list = append(t.list, value)
