@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"log/slog"
 	"math"
 	"os"
@@ -26,8 +27,9 @@ const (
 // unknown. end stops the periodic check of the limit.
 func fitMemory(logger *slog.Logger) (limit func() int64, end func()) {
 	var maxCount atomic.Int64
+	cgroup, system := keepingLast(memlimit.FromCgroup), keepingLast(memlimit.FromSystem)
 	look := func() {
-		now := readMemoryLimit(memlimit.FromCgroup, memlimit.FromSystem)
+		now := readMemoryLimit(cgroup, system)
 		if before := maxCount.Swap(now); now == before {
 			return
 		}
@@ -54,6 +56,21 @@ func fitMemory(logger *slog.Logger) (limit func() int64, end func()) {
 	return maxCount.Load, func() {
 		close(stop)
 		<-stopped
+	}
+}
+
+// keepingLast returns a source that repeats its last limit when a read fails, as it does while the
+// process has no free file descriptor.
+func keepingLast(read memlimit.Provider) memlimit.Provider {
+	var last uint64
+	return func() (uint64, error) {
+		switch n, err := read(); {
+		case err == nil:
+			last = n
+		case errors.Is(err, memlimit.ErrNoLimit):
+			last = 0
+		}
+		return last, nil
 	}
 }
 

@@ -29,3 +29,18 @@ func TestMemoryLimit(t *testing.T) {
 		t.Errorf("without a limit the heap may take %d", got)
 	}
 }
+
+func TestFailedReadKeepsTheLimit(t *testing.T) {
+	var failure error
+	cgroup := keepingLast(func() (uint64, error) { return 256, failure })
+	broken := errors.New("too many open files")
+	for i, step := range []struct {
+		err  error
+		want int64
+	}{{broken, 8192}, {nil, 256}, {broken, 256}, {memlimit.ErrNoLimit, 8192}} {
+		failure = step.err
+		if got := readMemoryLimit(cgroup, memlimit.Limit(8192)); got != step.want {
+			t.Errorf("step %d: the limit is %d, want %d", i, got, step.want)
+		}
+	}
+}
