@@ -36,6 +36,7 @@ var checks = []check{
 	{name: "ready", server: checkReady},
 	{name: "disk", server: checkDisk},
 	{name: "memory", server: checkMemory},
+	{name: "usage", server: checkUsage},
 	{name: "finished", server: checkFinished},
 	{name: "dead-letters", server: checkDeadLetters},
 	{name: "data", server: checkData},

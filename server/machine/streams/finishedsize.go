@@ -82,17 +82,21 @@ const sampledGroups = 8
 
 // Sample adds an estimate for m. It measures about count large streams, and as many other keys.
 func (f *FinishedMemory) Sample(m *machine.Machine, count int, nowMS int64) {
+	sampleStreams(m, count, nowMS, f.add)
+}
+
+func sampleStreams(m *machine.Machine, count int, nowMS int64, add func(*machine.Machine, *machine.Object, float64)) {
 	m.AsOf(nowMS)
 	// Lookups may change the keyspace, so they come after the walks.
 	for _, x := range sampleLarge(m, count) {
 		if o := m.StreamAt(x.db, []byte(x.key)); o != nil {
-			f.add(m, o, x.weight)
+			add(m, o, x.weight)
 		}
 	}
 	for _, x := range sampleKeys(m, count) {
 		o := m.StreamAt(x.db, []byte(x.key))
 		if o != nil && !o.Stream.Bundled() && o.Stream.DataBytes() < machine.MinBundleBytes {
-			f.add(m, o, x.weight)
+			add(m, o, x.weight)
 		}
 	}
 }
