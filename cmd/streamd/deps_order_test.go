@@ -54,7 +54,8 @@ internal/library, server/script/lua < server/script
 internal/policy, server/certs < server/settings
 rdb < server/migrate/upload
 server/machine, server/migrate/upload, aof/bundles < server/migrate
-NONE < server/internal/room < server/session
+NONE < server/internal/room
+server/internal/room < server/session
 server/machine, server/settings, server/internal/room < server/internal/memwatch
 server/machine, aof < server/holdfile
 server/machine < server/obstacles
