@@ -91,6 +91,10 @@ func (s *bundledShard) overcomeLack() {
 	if lack == nil || n.ctx.Err() != nil {
 		return
 	}
+	if lacksMemory(lack) {
+		s.awaitMemory()
+		return
+	}
 	if !errors.Is(lack, group.ErrReleased) {
 		n.logger.Error("this replica applies no entries and does not lead until it has the bundle or a newer snapshot",
 			"group", s.id, "entry", lack.Index, "error", lack)
@@ -101,7 +105,7 @@ func (s *bundledShard) overcomeLack() {
 			s.group.Retry()
 			tried, wait = time.Now(), min(2*wait, maxRebuildBackoff)
 		}
-		if s.group.Lack() != nil && (!n.pause(lackPause) || s.away() || s.group.Unborn()) {
+		if s.group.Lack() != nil && (!n.pause(lackPause) || s.away() || s.group.Unborn() || lacksMemory(s.group.Lack())) {
 			return
 		}
 	}

@@ -49,6 +49,7 @@ type bundledShard struct {
 
 	emptied    atomic.Uint64 // result of extent after the last release
 	asks       atomic.Bool   // an unborn replica asks for a snapshot
+	wanted     atomic.Uint64 // index of the snapshot that awaitMemory has last asked for
 	orphaned   time.Time     // when it began to wait for its parent; owned by exchangeAll
 	complained time.Time     // when saveAfterSplit last logged a failure
 

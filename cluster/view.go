@@ -121,6 +121,7 @@ func (n *Node) look() *View {
 			nv.SentinelPort, nv.NoRoom = p.status.SentinelPort, p.status.NoRoom
 			nv.Users, nv.Report = p.status.Users, p.report
 			nv.SyncTime = p.status.Vitals.Sync.Median
+			nv.Room = p.status.Room
 			nv.Probation = p.status.Vitals.Probation
 			if len(p.status.Groups) > 0 {
 				nv.LogBytes = p.status.Groups[0].LogBytes
@@ -136,6 +137,7 @@ func (n *Node) look() *View {
 			nv.LogBytes, nv.NoRoom = n.logs.Size(), n.noRoom()
 			nv.Users = n.ownUsers()
 			nv.SyncTime = own.Sync.Median
+			nv.Room = *n.room.Load()
 			nv.Probation = own.Probation
 		}
 		n.addClockToView(&nv)
@@ -238,7 +240,8 @@ func (v *View) same(o *View) bool {
 	return v.Current == o.Current && v.Epoch == o.Epoch && v.Level == o.Level && v.Healthy == o.Healthy && v.Cluster == o.Cluster && v.Meta.same(&o.Meta) &&
 		v.Split == o.Split && slices.EqualFunc(v.Nodes, o.Nodes, func(a, b NodeView) bool {
 		return a.Member == b.Member && a.Health == b.Health && a.Level == b.Level && a.Connected == b.Connected &&
-			a.SentinelPort == b.SentinelPort && a.NoRoom == b.NoRoom && a.WrongClock == b.WrongClock
+			a.SentinelPort == b.SentinelPort && a.NoRoom == b.NoRoom && a.WrongClock == b.WrongClock &&
+			a.Room.MemoryLimit == b.Room.MemoryLimit
 	}) &&
 		slices.EqualFunc(v.Shards, o.Shards, func(a, b ShardView) bool { return a.same(&b) })
 }

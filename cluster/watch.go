@@ -327,6 +327,9 @@ func (n *Node) groupState(group uint16) groupState {
 	state.Unsaved, state.Handed = g.Unsaved(), s.Leads && g.HandedIn(s.Term)
 	if lack := g.Lack(); lack != nil && (!g.Unborn() || n.bundled[group] != nil && n.bundled[group].asks.Load()) {
 		state.Needs = lack.Index
+		if shard := n.bundled[group]; shard != nil && lacksMemory(lack) {
+			state.Needs = shard.neededSnapshot(lack)
+		}
 	}
 	if group != metaGroup {
 		state.Policies = n.options.Policies(int(group) - shardGroup).Revision

@@ -295,7 +295,7 @@ func (m *member) publish() {
 		ex.SetTopology(t)
 	}
 	ex.EndBatch()
-	m.node.SetRoom(measureRoom(m.session))
+	m.exchangeRoom(t)
 	ex.Unlock()
 	m.node.SetTLSPort(m.server.settings.AnnounceTLSPort())
 }

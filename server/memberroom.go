@@ -8,8 +8,8 @@ import (
 // measureRoom estimates the capacity of a node, and the size of its shards. The disk counts only
 // with stream-memory, because otherwise the memory bounds the data. The caller holds the executor's
 // lock.
-func measureRoom(n *session.Node) facts.Room {
-	room := facts.Room{Max: facts.Size{Memory: n.Host.MostMemory()}}
+func measureRoom(n *session.Node, maxMemory int64) facts.Room {
+	room := facts.Room{Max: facts.Size{Memory: maxMemory}}
 	spills := n.Settings.StreamMemory() != 0
 	var disk session.DiskStatus
 	if spills {

@@ -56,6 +56,7 @@ type Contact struct {
 	ClockOffsetMS int64 // how far the peer's clock is ahead of the time that this node uses
 	WrongClock    bool  // the peer uses the majority's time, because its own clock differs
 
+	Room   Room // as last reported
 	Users  NodeUsers
 	Report Report // empty for this node itself, and for nodes before feature level 5
 }

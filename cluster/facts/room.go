@@ -10,4 +10,6 @@ type Size struct {
 type Room struct {
 	Max    Size   `json:"max,omitzero"`     // for all its replicas together; 0: no limit is known
 	Shards []Size `json:"shards,omitempty"` // size of its replica of each shard, by shard
+
+	MemoryLimit int64 `json:"memoryLimit,omitempty"` // of its container or machine; 0: unknown
 }

@@ -207,10 +207,11 @@ func (g *Group) loadSnapshot(into journal.State) (at store.Position, index uint6
 	if err != nil {
 		return store.Position{}, 0, err
 	}
-	return at, list[0].Index, into.Restore(r)
+	return at, list[0].Index, lackAt(list[0].Index+1, into.Restore(r))
 }
 
-// Restore implements raft.FSM. An error ends the process: Raft would go on applying entries to whatever is there.
+// Restore implements raft.FSM. An error other than a Lack ends the process: Raft would go on
+// applying entries to whatever is there.
 func (f fsm) Restore(r io.ReadCloser) error {
 	g := f.g
 	defer func() { _ = r.Close() }()
@@ -223,18 +224,21 @@ func (f fsm) Restore(r io.ReadCloser) error {
 	if err == nil {
 		err = g.host.Restore(func(into journal.State) error { return into.Restore(r) })
 	}
-	if err != nil {
+	loaded := err == nil
+	g.proposals.lose(g.proposals.last())
+	if err := g.suspendOn(lackAt(at.Index+1, err)); err != nil {
 		err = fmt.Errorf("restore snapshot %s: %w", g.newestSnapshot(), err)
 		g.fatal(err)
 		return err
 	}
-	g.proposals.lose(g.proposals.last())
 	g.proposals.clean()
 	g.applied.waits = nil
 	g.applied.index, g.applied.chain = at.Index, at.Chain
-	g.resume()
-	g.unloaded.Store(false)
-	g.reached.Store(at.Index)
+	if loaded {
+		g.resume()
+		g.unloaded.Store(false)
+		g.reached.Store(at.Index)
+	}
 	g.configured.Store(g.noteSnapshot())
 	g.counters.restores.Add(1)
 	return nil

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,6 +28,7 @@ type trio struct {
 	stores []memoryLogs
 	snaps  []*raft.InmemSnapshotStore
 	stall  stall
+	full   atomic.Bool // see smallHost
 }
 
 func newTrio(t *testing.T) *trio { return newSlowTrio(t, 0) }
@@ -57,7 +59,7 @@ func (r *trio) open(i int) {
 	h := r.nodes[i]
 	g, err := group.Open(group.Options{
 		Node: raft.ServerID(r.trans[i].LocalAddr()), Logs: r.stores[i], Stable: r.stores[i].InmemStore, Snapshots: r.snaps[i],
-		Peers: plainTransport{r.trans[i], &r.stall}, Timing: group.DefaultTiming(), Host: h, Settled: h.Wake,
+		Peers: plainTransport{r.trans[i], &r.stall}, Timing: group.DefaultTiming(), Host: smallHost{h, &r.full}, Settled: h.Wake,
 		Fatal: func(err error) { r.t.Errorf("node %d: %v", i, err) },
 	})
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 // A replica that lacks a bundle cannot apply the entry that needs it. It must not block Raft,
 // because the majority may need its log and its vote. So it frees its state, and goes on storing
 // entries without applying them. It also skips the entry that begins a term, so it never serves as
-// the leader. The node calls Retry when the bundle or a newer snapshot has arrived.
+// the leader. The node calls Retry when the bundle or a newer snapshot has arrived. A replica
+// that lacks the memory for its state does the same.
 
 // Lack says why a replica applies no entries.
 type Lack struct {

@@ -1,6 +1,13 @@
 package journal
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
+
+// ErrNoMemory is the cause of a LackError if the state outgrows the process. State.Restore may
+// return such an error too.
+var ErrNoMemory = errors.New("the shard does not fit into the node's memory")
 
 // LackError is returned by Host.Commit and State.Commit if an op needs a bundle that cannot be
 // read. A part of the frame may have been applied, so the group drops the state. It builds the

@@ -71,7 +71,7 @@ func (b *backPressure) awaitsMemory(c *call) bool {
 }
 
 func lacksMemory(err error) bool {
-	return errors.Is(err, resp.ErrOOM) || errors.Is(err, memwatch.ErrProcessFull)
+	return errors.Is(err, resp.ErrOOM) || errors.Is(err, memwatch.ErrProcessFull) || errors.Is(err, memwatch.ErrMajorityFull)
 }
 
 // roomToAdd returns the error for a command with DenyOOM, nil if memory and disk have room for it.

@@ -100,6 +100,9 @@ func (r replica) Commit(ops []byte) (err error) {
 	if err := r.sh.PaceReplica(); err != nil {
 		return err
 	}
+	if r.ex.memory.Exhausted() {
+		return errReplicaFull
+	}
 	if machine.MayForesee(ops) {
 		r.foresee(ops)
 	}
@@ -133,9 +136,9 @@ func (r replica) Freeze(now func()) (journal.Image, error) {
 	return r.sh.Freeze(now)
 }
 
-// Restore implements journal.Host. The new state is built while the old one is still served.
+// Restore implements journal.Host.
 func (r replica) Restore(load func(journal.State) error) error {
-	next, err := r.sh.Build(load)
+	next, err := r.build(load)
 	if err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func newReplicaOf(t *testing.T, of func(*group) journal.Group, more ...settings.
 	m.IndexSlots()
 	r.node = session.NewNode(m, st)
 	r.ex = executortest.New(executor.Options{
-		Node: r.node, Replicated: true, Clock: r.time,
+		Node: r.node, Replicated: true, Clock: r.time, MemoryLimit: func() int64 { return r.memory },
 		Exit: func() { r.exited = true }, Sooner: func() { r.sooner++ },
 	})
 	g := of(&group{})

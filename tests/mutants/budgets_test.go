@@ -13,6 +13,10 @@ func budgets() []mutant {
 			edits: []edit{{table, "Deliveries: {Critical,", "Deliveries: {never,"}},
 		},
 		{
+			name: "one small node limits its shard", pkg: "server/internal/room", test: "TestMajorityLimit",
+			edits: []edit{{"server/internal/room/nodes.go", "return limits[minority]", "return limits[0]"}},
+		},
+		{
 			name: "dead letters have no bound", pkg: "server/executor", test: "TestLettersWaitForMemory",
 			edits: []edit{{table, "Letters:    {Overfull,", "Letters:    {never,"}},
 		},

@@ -32,6 +32,7 @@ var checks = []check{
 	{name: "clocks", cluster: checkClocks},
 	{name: "users", cluster: checkUsers},
 	{name: "settings", cluster: checkSettings},
+	{name: "sizes", cluster: checkSizes},
 	{name: "releases", cluster: checkReleases},
 	{name: "ready", server: checkReady},
 	{name: "disk", server: checkDisk},

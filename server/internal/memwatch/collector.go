@@ -22,19 +22,29 @@ func AwaitCollector() {
 	if limitCheckedMS.Load() == nowMS {
 		return
 	}
+	resident, limit := readResident()
+	if resident > limit && readHeap().worthWaiting(limit) {
+		runtime.GC()
+		return
+	}
+	limitCheckedMS.Store(nowMS)
+}
+
+// lastResident is the last result of readResident.
+var lastResident atomic.Int64
+
+// readResident returns the bytes that Go holds of the system's memory, and Go's limit for them.
+func readResident() (resident, limit int64) {
 	s := []metrics.Sample{
 		{Name: "/gc/gomemlimit:bytes"},
 		{Name: "/memory/classes/total:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"},
 	}
 	metrics.Read(s)
-	limit := int64(s[0].Value.Uint64())
-	resident := int64(s[1].Value.Uint64() - s[2].Value.Uint64())
-	if resident > limit && readHeap().worthWaiting(limit) {
-		runtime.GC()
-		return
-	}
-	limitCheckedMS.Store(nowMS)
+	limit = int64(s[0].Value.Uint64())
+	resident = int64(s[1].Value.Uint64() - s[2].Value.Uint64())
+	lastResident.Store(resident)
+	return resident, limit
 }
 
 // CollectIfFull calls AwaitCollector if the process is full. That stops all commands for a moment.

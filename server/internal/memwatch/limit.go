@@ -4,6 +4,7 @@ import (
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/internal/room"
+	"github.com/streamd/streamd/server/machine"
 )
 
 // ErrProcessFull answers commands that could make the system kill the process.
@@ -17,6 +18,9 @@ type processMemory struct {
 	budget   room.Budget // without MaxMemory
 	full     bool        // keys and values exceed the budget, and the log has said so
 	nearFull bool        // they used more than half of it at the last tick
+
+	majorities map[*machine.Machine]int64 // see HeedMajorities
+	tightest   room.Budget                // budget, lowered to that of each majority
 }
 
 // watchProcess takes new measurements, and computes the budget.
@@ -28,20 +32,21 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 	p.Limit = w.options.Limit()
 	p.budget = p.Budget(used)
 	w.reservations.maxBytes.Store(p.budget.TemporaryBytes)
-	p.nearFull = p.Limit > 0 && used > p.budget.ProcessBytes/2
-	full := p.budget.Stage(used) >= room.Full
+	p.findTightest()
+	p.nearFull = p.tightest.Limit > 0 && used > p.tightest.ProcessBytes/2
+	full := p.tightest.Stage(used) >= room.Full
 	if full == p.full {
 		return
 	}
 	p.full = full
 	if full {
 		w.options.Logger.Warn("nearly all memory is used: commands that need more are refused",
-			"keys", used, "most", p.budget.ProcessBytes, "limit", p.Limit)
+			"keys", used, "most", p.tightest.ProcessBytes, "limit", p.tightest.Limit)
 	} else {
 		w.options.Logger.Info("memory is available again: commands that need more are accepted",
-			"keys", used, "most", p.budget.ProcessBytes, "limit", p.Limit)
+			"keys", used, "most", p.tightest.ProcessBytes, "limit", p.tightest.Limit)
 	}
 }
 
 // ProcessFull reports whether keys and values use all that the limit of the process leaves them.
-func (w *Watch) ProcessFull() bool { return w.process.budget.Stage(w.Used()) >= room.Full }
+func (w *Watch) ProcessFull() bool { return w.process.tightest.Stage(w.Used()) >= room.Full }

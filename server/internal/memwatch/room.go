@@ -5,9 +5,9 @@ import (
 	"github.com/streamd/streamd/server/machine"
 )
 
-// Budget returns the budget by the last measurement and the present maxmemory.
+// Budget returns the budget by the last measurement, the present maxmemory and HeedMajorities.
 func (w *Watch) Budget() room.Budget {
-	b := w.process.budget
+	b := w.process.tightest
 	b.MaxMemory = w.settings.MaxMemory()
 	return b
 }

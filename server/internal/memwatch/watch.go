@@ -86,7 +86,7 @@ func (w *Watch) Refuses(m *machine.Machine, db int) error {
 
 // MemoryRefuses is Refuses without DiskRefuses.
 func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
-	limit, process := w.settings.MaxMemory(), w.process.budget.ProcessBytes
+	limit, process := w.settings.MaxMemory(), w.process.tightest.ProcessBytes
 	if limit == 0 && process == 0 {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
 	case limit > 0 && used > limit:
 		return resp.ErrOOM
 	case process > 0 && used > process:
-		return ErrProcessFull
+		return w.process.refusal(m, used)
 	}
 	return nil
 }

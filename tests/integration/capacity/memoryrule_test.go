@@ -20,14 +20,20 @@ type memoryLimit struct {
 	cgroup, cluster bool // without a cgroup, the limit is maxmemory
 }
 
+// inCgroup returns a program that runs the server within the limit.
+func (l memoryLimit) inCgroup(t *testing.T) string {
+	program, err := inMemoryCgroup(t, kit.PlainBinary, l.bytes)
+	if err != nil {
+		kit.Missing(t, "a memory cgroup: "+err.Error())
+	}
+	return program
+}
+
 // start returns the servers, and a client of their leader.
 func (l memoryLimit) start(t *testing.T, flags ...string) ([]*kit.Process, *leaderClient) {
 	program := kit.PlainBinary
 	if l.cgroup {
-		var err error
-		if program, err = inMemoryCgroup(t, program, l.bytes); err != nil {
-			kit.Missing(t, "a memory cgroup: "+err.Error())
-		}
+		program = l.inCgroup(t)
 	} else {
 		flags = append(flags, "--maxmemory", strconv.Itoa(l.bytes))
 	}
@@ -73,12 +79,16 @@ func TestMemoryRuleInCgroup(t *testing.T) {
 
 func (l memoryLimit) trySeeds(t *testing.T, count int) {
 	seeds := []uint64{1675, 2536, 15295} // nothing but letters, errors and tokens; each fails 0.5.0
-	first := suite.Seed(t)
+	pinned, first := len(seeds), suite.Seed(t)
 	for i := range uint64(count) {
 		seeds = append(seeds, first+i)
 	}
-	for _, seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { l.try(t, drawMemoryLoad(seed)) })
+	for i, seed := range seeds {
+		load := drawMemoryLoad(seed)
+		if l.cluster && i >= pinned {
+			load.nodeLoad = drawNodeLoad(seed)
+		}
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { l.try(t, load) })
 	}
 }
 
@@ -91,10 +101,18 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 	nodes, c := l.start(t, flags...)
 	c.mayLackMemory = true
 	m := &memoryRun{memoryLoad: load, leaderClient: c, limitBytes: l.bytes}
+	m.prepareNodes(nodes)
 	m.fill()
 	m.check(nodes, "the producers")
 	roomy := c.Number("memory", "used_memory") < l.bytes/4 && m.Queues*m.Groups == 1 && !m.Schedule && !m.Total
-	m.deployBadly()
+	if m.Returning {
+		m.withoutFollower(nodes, func() {
+			m.deployBadly()
+			m.outrunTrail()
+		})
+	} else {
+		m.deployBadly()
+	}
 	if roomy && m.Outcome == "FAIL" { // the errors of one group must not stop other streams
 		m.mustRun("XADD other * f v")
 	}
@@ -150,6 +168,9 @@ func (m *memoryRun) check(nodes []*kit.Process, after string) {
 		pending += int(n)
 	}
 	allowed := max(m.limitBytes*3/2, m.limitBytes*5/4+pending*pendingBytes)
+	if m.LargeNodes > 1 {
+		allowed *= 2
+	}
 	for _, p := range nodes {
 		used := p.Client().Number("memory", "used_memory")
 		m.T.Logf("after %s: %d MiB of data, the process had up to %d MiB", after, used>>20, p.Status("VmHWM")>>10)
@@ -172,18 +193,8 @@ func TestQueueOutlastsItsMemory(t *testing.T) {
 			if l.cgroup {
 				suite.VeryLong(t, "writes gigabytes")
 			}
-			nodes, c := l.start(t)
-			m := &memoryRun{memoryLoad: memoryLoad{Queues: 1, MessageBytes: 2000}, leaderClient: c, limitBytes: l.bytes}
-			m.mustRun("XGROUP CREATE queue:0 g 0 MKSTREAM RETRY yes")
-			m.mustRun("XCFGSET queue:0 KEEP 1d")
-			var adds [][]string
-			for n := range m.batch() {
-				adds = append(adds, m.addition(n, strings.Repeat("m", m.MessageBytes)))
-			}
-			for bytes := 0; bytes < 20*l.bytes; bytes += len(adds) * m.MessageBytes {
-				m.runTogether(adds)
-				m.work("queue:0", "g", "ACK")
-			}
+			nodes, m := l.startQueue(t, nodeLoad{})
+			m.passJobs(20 * l.bytes)
 			m.check(nodes, "all jobs")
 		})
 	}

@@ -25,6 +25,8 @@ type memoryLoad struct {
 	LateGroups                             bool // the groups are created on the full server
 	OnDisk                                 bool
 	Saved                                  bool // the restart finds all data in a snapshot
+
+	nodeLoad
 }
 
 func drawFrom[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }

@@ -1,0 +1,52 @@
+package group_test
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/streamd/streamd/cluster/nettest"
+	"github.com/streamd/streamd/internal/journal"
+)
+
+// smallHost has no memory for a state while full is set.
+type smallHost struct {
+	journal.Host
+	full *atomic.Bool
+}
+
+func (h smallHost) Restore(load func(journal.State) error) error {
+	if load != nil && h.full.Load() {
+		return &journal.LackError{Cause: journal.ErrNoMemory}
+	}
+	return h.Host.Restore(load)
+}
+
+func TestReplicaWithoutMemoryStillCommits(t *testing.T) {
+	nettest.Bubble(t, func(t *testing.T) {
+		r := newTrio(t)
+		defer r.close()
+		lead := r.leader()
+		at := (lead + 1) % 3
+		small := r.nodes[at]
+		r.nodes[lead].Put(t, "one")
+		r.same()
+		if err := small.Group.Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		_ = small.Group.Close()
+		r.full.Store(true)
+		r.open(at)
+		r.cut((lead + 2) % 3)
+		r.nodes[lead].Put(t, "two")
+		if small.Group.Lack() == nil || len(small.Words()) > 0 {
+			t.Errorf("lack %v, state %v", small.Group.Lack(), small.Words())
+		}
+		r.heal()
+		r.full.Store(false)
+		small.Group.Retry()
+		if got := r.same(); !slices.Equal(got, []string{"one", "two"}) {
+			t.Errorf("the state is %v", got)
+		}
+	})
+}
