@@ -170,6 +170,7 @@ func (c *conn) putShared(shared *session.SharedText) {
 			at = c.addChunk()
 		}
 		at.out, at.shared = text, true
+		c.hasShared = true
 	}
 	c.s.NetOut += int64(len(text))
 	c.l.node.Stats.NetOut += int64(len(text))
@@ -187,6 +188,7 @@ func (c *conn) putLater(later []part) {
 	for i := range later {
 		at.laterText += len(later[i].text)
 		at.laterKeeps += keeps(later[i].gap.Rest)
+		c.joinedBytes += joinedBytes(later[i].gap.Rest)
 	}
 	if at != &c.chunk {
 		c.queueText += at.laterText
@@ -244,8 +246,9 @@ func (c *conn) caughtUp() {
 	if !c.isEmpty() {
 		chunks++
 	}
-	if text := int64(c.waiting()); text != c.shownText.Load() {
+	if text := int64(c.waiting()); text != c.shownText.Load() || c.joinedBytes > 0 {
 		c.shownText.Store(text)
+		c.countOutput(int(text))
 	}
 	if int64(chunks) != c.shownChunks.Load() {
 		c.shownChunks.Store(int64(chunks))
@@ -254,7 +257,7 @@ func (c *conn) caughtUp() {
 		c.softSince = time.Time{}
 	}
 	c.unasked = min(c.unasked, c.waiting())
-	if c.unread && !c.goesOn() && c.unasked <= maxUnasked/2 {
+	if c.unread && !c.goesOn() && c.unasked <= c.l.output.limit(maxUnasked)/2 {
 		c.stillWanted()
 		c.look()
 	}

@@ -60,6 +60,11 @@ type conn struct {
 	bulkSince  int64         // the Loop.turn in which it came into Loop.bulk
 	letSend    int64         // it published: it goes on when all in Loop.bulk came there in this turn or later
 
+	lag         lag
+	outputBytes int  // unsent bytes that the memory watch counts
+	joinedBytes int  // text in the gaps of the replies that go on
+	hasShared   bool // some unsent text may be shared
+
 	events      uint32 // what the poller was last told to watch
 	readable    bool   // the poller said so
 	queued      bool   // in ready or pending
@@ -110,6 +115,7 @@ func (c *conn) Flush() {
 
 // Room is session.Conn's.
 func (c *conn) Room() []byte {
+	c.s.W.Piece = c.l.output.limit(pieceBytes)
 	if !c.l.running || c.closed {
 		return nil // the buffers are of the loop's goroutine
 	}
@@ -122,6 +128,7 @@ func (c *conn) Resume() {
 	if c.resuming || c.closed {
 		return
 	}
+	c.l.wrote(&c.s.W)
 	c.resuming = true
 	c.l.resumed = append(c.l.resumed, c)
 	if !c.l.running {
@@ -239,6 +246,7 @@ func (c *conn) execute() {
 	if c.s.W.Buf == nil {
 		c.s.W.Buf = c.l.outBuffer()
 	}
+	c.s.W.Piece = c.l.output.limit(pieceBytes)
 	c.account()
 	c.acceptAgain()
 	if c.mustFollow() {
@@ -247,7 +255,7 @@ func (c *conn) execute() {
 	turn, bytes := c.l.executor.BeginTurn(), 0
 	c.backlog, c.unread = false, false
 	for ahead := 1; !c.parked && !c.s.CloseAfter; ahead-- {
-		if begins := len(c.s.W.Gaps) > 0; begins || c.goesOn() && c.mustRead() || c.unasked > maxUnasked && c.mayWait() {
+		if begins := len(c.s.W.Gaps) > 0; begins || c.goesOn() && c.mustRead() || c.unasked > smallOutput && c.unasked > c.l.output.limit(maxUnasked) && c.mayWait() {
 			c.unread = true
 			if begins && !c.mustRead() {
 				c.look() // a reply that goes on is the last of its round
@@ -276,6 +284,8 @@ func (c *conn) execute() {
 	if w := &c.s.W; len(w.Buf) == 0 {
 		c.l.recycle(w.Buf) // what waits may do so for long
 		w.Buf = nil
+	} else if len(w.Buf) >= smallOutput || len(w.Gaps) > 0 {
+		c.l.wrote(w)
 	}
 	if c.forwarder != nil {
 		c.forwarder.unwatch()
@@ -478,7 +488,7 @@ func (c *conn) shut() {
 	c.l.release(c.in)
 	c.in, c.start = nil, 0
 	c.countLarge()
-	c.chunk, c.queue, c.queueText, c.queueKeeps, c.queueLater = chunk{}, nil, 0, 0, 0
+	c.dropOutput()
 	if c.reason == "" {
 		c.reason = c.tls.trouble()
 	}

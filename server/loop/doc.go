@@ -41,6 +41,13 @@
 // The loop disconnects the client once both its output and its input reach
 // client-query-buffer-limit.
 //
+// # The budget of output
+//
+// Unsent replies count as reservations of memory (outputbudget.go). While they lack room, pieces are
+// small, and a client must read before its next command runs. Images and shared text cannot be
+// counted, so the loop measures the heap while any socket is full. laggards.go decides which of
+// those clients are disconnected.
+//
 // # Shared output
 //
 // A published message, an invalidation or a line of MONITOR may go to thousands of clients. It is

@@ -84,9 +84,9 @@ func (c *conn) nextPiece() int {
 	if len(c.later) > 0 {
 		cost = costs(c.later[0].gap.Rest)
 	}
-	size := pieceBytes / cost
-	w := resp.Writer{Buf: c.l.outBuffer(), Piece: pieceBytes}
-	if cap(w.Buf) < keepOut {
+	w := resp.Writer{Buf: c.l.outBuffer(), Piece: c.l.output.limit(pieceBytes)}
+	size := max(w.Piece/cost, 1)
+	if cap(w.Buf) < keepOut && w.Piece == pieceBytes {
 		w.Buf = make([]byte, 0, keepOut) // what grows gets more, and could not be used again
 	}
 	for len(c.later) > 0 && w.Len() < size && len(w.Gaps) == 0 {

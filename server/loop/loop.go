@@ -46,6 +46,9 @@ type Loop struct {
 	outs    [][]byte // free output buffers
 	room    resp.Room
 
+	output   outputBudget
+	laggards laggards
+
 	ready       []*conn // have input to execute in this round
 	pending     []*conn // ran out of their share in the last round, or were resumed
 	sending     []*conn // have output to write after this commit
@@ -159,7 +162,13 @@ func (l *Loop) Pause() {
 }
 
 // Switch has another executor carry out what the connections ask from now on. The loop is paused, and the last one has handed over.
-func (l *Loop) Switch(to *executor.Executor) { l.executor, l.failures = to, 0 }
+func (l *Loop) Switch(to *executor.Executor) {
+	for c := range l.conns.all {
+		to.Memory().CountOutput(c.outputBytes)
+	}
+	to.Memory().CountOutput(l.output.counted)
+	l.executor, l.failures = to, 0
+}
 
 // run serves until Pause or Stop.
 func (l *Loop) run() {
@@ -180,7 +189,9 @@ func (l *Loop) run() {
 // wait returns the sockets that are ready.
 func (l *Loop) wait() []event {
 	timeout := -1
-	if len(l.slow) > 0 {
+	if len(l.laggards.list) > 0 {
+		timeout = int(probeEvery.Milliseconds())
+	} else if len(l.slow) > 0 {
 		timeout = int(slowEvery.Milliseconds())
 	}
 	if len(l.pending) > 0 || len(l.going) > 0 || len(l.bulk) > 0 || len(l.failing) > 0 {
@@ -365,6 +376,7 @@ func (l *Loop) commit() {
 		l.Wake() // the mailbox was emptied before
 	}
 	l.checkSlow()
+	l.reviewOutput()
 	closing := l.closing
 	l.closing = nil
 	for _, c := range closing {

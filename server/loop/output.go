@@ -209,6 +209,7 @@ func (c *conn) writeOnce() (more bool) {
 		return true
 	case errors.Is(err, unix.EAGAIN):
 		c.wantOut, c.stuckAt = true, -1
+		c.l.laggards.add(c)
 		c.rearm()
 	default:
 		c.hangUp()

@@ -38,6 +38,7 @@ type Watch struct {
 	heap         heapWatch
 	process      processMemory
 	reservations reservations
+	output       outputMemory
 	bundles      bundleMemory
 	backPressure backPressure
 }
@@ -71,7 +72,7 @@ func (s *memorySum) farBelow(m *machine.Machine, db int, own, limit int64) bool 
 
 // Used returns the bytes in use, for maxmemory and INFO. It adds the estimates of the
 // machines, so that deleted data counts as free at once, as in Redis. Buffers of connections do not
-// count; they have limits of their own.
+// count here, but as reservations.
 func (w *Watch) Used() int64 { return restBytes + w.host.StateBytes() + w.bundles.bytes }
 
 // Refuses returns the error for commands that add to keys and values (command.DenyOOM), nil if
@@ -99,7 +100,7 @@ func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
 	switch {
 	case limit > 0 && used > limit:
 		return resp.ErrOOM
-	case process > 0 && used > process:
+	case process > 0 && used > process && !w.readersMakeRoom():
 		return w.process.refusal(m, used)
 	}
 	return nil

@@ -19,6 +19,7 @@ const (
 	Finished // entries stay for KEEP
 	History  // events stay for TRACE
 	Letters  // ops add dead letters, results of totals and indexes, see Budget.OpBytes
+	Replies  // output waits for slow readers, see Budget.OutputStage
 )
 
 // Verdict says whether work may go on.
@@ -47,6 +48,7 @@ var rules = [...]struct{ memoryBounds, memoryStops, diskStops Stage }{
 	Deletions:  {never, never, never},
 	Finished:   {never, Crowded, Crowded},
 	History:    {never, Tight, never},
+	Replies:    {Tight, Critical, never},
 	Letters:    {Overfull, never, Critical},
 }
 

@@ -1,0 +1,67 @@
+package memwatch
+
+import (
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/streamd/streamd/server/internal/room"
+)
+
+// Readers are connections whose unsent replies retain memory.
+type Readers interface {
+	// DropStalled disconnects the stalled ones, and reports whether it has freed any memory.
+	DropStalled() bool
+}
+
+// outputMemory tracks the replies that wait in connections.
+type outputMemory struct {
+	bytes   atomic.Int64 // a part of the reservations
+	readers []Readers
+}
+
+// CountOutput adds bytes of unsent replies to the reservations, or subtracts them. They exist
+// already, so they cannot be refused. Any goroutine may call it.
+func (w *Watch) CountOutput(bytes int) {
+	w.output.bytes.Add(int64(bytes))
+	w.reservations.bytes.Add(int64(bytes))
+}
+
+// OutputStage returns room.Budget.OutputStage for the counted output, plus `shared` bytes that only
+// a measurement of the heap includes.
+func (w *Watch) OutputStage(shared int64) room.Stage {
+	return w.process.budget.OutputStage(w.output.bytes.Load()+shared, w.reservations.bytes.Load())
+}
+
+// ReplyBytes returns room.Budget.ReplyBytes, while unfinished replies hold so many bytes.
+func (w *Watch) ReplyBytes(held int64) int64 {
+	return w.process.Budget(w.Used()).ReplyBytes(w.reservations.bytes.Load() + held)
+}
+
+// MaxStall returns room.Process.MaxStall by the last measurement.
+func (w *Watch) MaxStall() time.Duration { return w.process.MaxStall() }
+
+// WatchReaders makes r give way before a command is refused. It also measures the heap, because slow
+// readers can fill it between two ticks.
+func (w *Watch) WatchReaders(r Readers) {
+	if w.process.Limit == 0 {
+		return
+	}
+	if !slices.Contains(w.output.readers, r) {
+		w.output.readers = append(w.output.readers, r)
+	}
+	AwaitCollector()
+	w.watchProcess(w.Used(), readHeap())
+}
+
+// ReadersDropped returns the memory of disconnected readers to the budget at once.
+func (w *Watch) ReadersDropped() {
+	runtime.GC()
+	w.watchProcess(w.Used(), readHeap())
+}
+
+// readersMakeRoom drops stalled readers, and reports whether keys and values fit afterwards.
+func (w *Watch) readersMakeRoom() bool {
+	return slices.ContainsFunc(w.output.readers, func(r Readers) bool { return r.DropStalled() && !w.ProcessFull() })
+}
