@@ -58,11 +58,18 @@ func redriveDrains(_ *backPressure, m *machine.Machine, op *machine.Op) bool {
 // the process is.
 const criticalCount = 1000
 
-func boundDelivery(ex *Executor, c *call) error {
+func boundDelivery(ex *Executor, c *call) error { return roomToDeliver(ex, c.shard.Machine, &c.op) }
+
+// boundDeliveryOfPiece ends a long read early, because its pending entries may not fit.
+func boundDeliveryOfPiece(ex *Executor, p *piecewise, op *machine.Op) error {
+	return roomToDeliver(ex, p.shard.Machine, op)
+}
+
+func roomToDeliver(ex *Executor, m *machine.Machine, op *machine.Op) error {
 	if !ex.memory.NearFull() || room.Deliveries.InMemory(ex.memory.Stage()) == room.Runs {
 		return nil
 	}
-	return criticalDelivery(c.shard.Machine, &c.op, ex.nowMS)
+	return criticalDelivery(m, op, ex.nowMS)
 }
 
 // criticalDelivery keeps an op that delivers entries from taking the last memory of the process. It

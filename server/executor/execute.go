@@ -218,6 +218,8 @@ func (ex *Executor) applyOp(c *call, out *opOutcome) {
 		op.Owned = s.Input > 0 && op.Kind.Has(machine.KeepsInput) && len(op.Args) > 0 && !s.Deny && 2*len(op.Args[0]) > s.Input
 		if s.Task.Prepares() {
 			res = sh.ProposeStaged(op, ex.tasks.bySession[s].prepared.staged, &s.W, ex.nowMS)
+		} else if step.partialReply {
+			res = proposeWithinRoom(ex, sh, op, &s.W)
 		} else {
 			res = sh.Propose(op, &s.W, ex.nowMS)
 		}

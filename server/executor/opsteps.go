@@ -62,7 +62,7 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.ListMove:    {movesTo: (*machine.Op).Destination},
 	machine.ZMove:       {movesTo: (*machine.Op).Destination},
 	machine.XRead:       {condition: readCondition, after: readAfter},
-	machine.XReadGroup:  {before: boundDelivery, condition: groupCondition, partialReply: true},
+	machine.XReadGroup:  {before: boundDelivery, beforePiece: boundDeliveryOfPiece, condition: groupCondition, partialReply: true},
 	machine.XClaim:      {before: boundDelivery},
 	machine.XAutoClaim:  {before: boundDelivery},
 	machine.XRange:      {reverse: func(op *machine.Op) bool { return op.Flags&machine.RangeReverse != 0 }},

@@ -137,6 +137,9 @@ func (ex *Executor) applyPiece(p *piecewise) (more bool) {
 		op = p.Next(p.shard.Machine, ex.nowMS)
 	}
 	sh, out := p.shard, resp.Writer{RESP3: p.s.W.RESP3, Piece: 1}
+	if p.N == 0 && p.load.job == nil && op.Kind.Has(machine.ReadsStreams) { // a short reply needs no image
+		out.Piece = max(p.s.W.Piece, 1)
+	}
 	if sh.Machine.AnyExpired(op.DB, ex.nowMS) {
 		ex.expiry.expireKey(sh, op.DB, op.Key)
 		ex.expiry.expireOf(sh, op)
@@ -146,7 +149,7 @@ func (ex *Executor) applyPiece(p *piecewise) (more bool) {
 		out.Error(err)
 		res = machine.Refused
 	} else if op.Kind.Writes() {
-		if res = ex.propose(sh, op, &out); res&machine.Changed != 0 && ex.replicated {
+		if res = proposeWithinRoom(ex, sh, op, &out); res&machine.Changed != 0 && ex.replicated {
 			p.last = sh.Index()
 			if p.since == 0 {
 				p.since = p.last

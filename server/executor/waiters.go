@@ -257,7 +257,7 @@ func (ex *Executor) answerWaiter(w *waiter) bool {
 		s.W.Error(sh.Writable())
 	default:
 		sh.Machine.LimitRead(w.op)
-		res = ex.propose(sh, w.op, &s.W)
+		res = proposeWithinRoom(ex, sh, w.op, &s.W)
 	}
 	if res&machine.Empty != 0 {
 		if len(s.W.Buf) == 0 {

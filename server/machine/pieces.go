@@ -234,6 +234,8 @@ func (p *Pieces) SizeBytes() int {
 	size := 24*len(p.whole.Args) + 16*len(p.whole.IDs) + p.list.Size()
 	if p.Piece.Found != nil {
 		size += p.Piece.Found.SizeBytes()
+	} else if found, ok := p.Progress.(Found); ok {
+		size += found.SizeBytes()
 	}
 	return size
 }

@@ -182,6 +182,7 @@ type delivery struct {
 	g       *groups.Group // until sets is frozen
 	to      *groups.Consumer
 	life    lifeOf
+	copies  bool     // see deletesWhileReading
 	timings *Timings // nil: the group is not timed
 }
 
@@ -196,6 +197,7 @@ func (d *delivery) result() machine.Result {
 // news serves `>` from the group's supply. minIdle is that of CLAIM, negative without.
 func (d *delivery) news(minIdle int64) (n int) {
 	from := supplyOf(d.g, minIdle)
+	d.copies = deletesWhileReading(d.life.o, d.g)
 	d.form.claimed, d.timings = minIdle >= 0, d.life.timings()
 	if from.retries {
 		n = d.again()
@@ -251,7 +253,7 @@ func (d *delivery) fresh() int {
 			rest.left++
 			continue
 		}
-		if !plain || c.InBundle() {
+		if !plain || passes || c.InBundle() {
 			appendDelivered(d.w, &c, &d.form, 0, 0)
 		} else {
 			appendEntry(d.w, &c)
@@ -338,12 +340,14 @@ func (d *delivery) history(after stream.ID) int {
 		}
 		n++
 		switch {
-		case rest.left > 0 || d.w.Full() && !ruled: // a list that leaves some out is not put off
+		case rest.left > 0 || d.w.Full() && !ruled: // a list that leaves some out needs their ids
 			if rest.left++; rest.left == 1 {
 				from = p.ID
 			}
 		case there:
 			appendDelivered(d.w, &find.c, &entryForm{}, 0, 0)
+		case openRun(d.w) != nil:
+			openRun(d.w).add(p.ID, goneIdleMS, 0)
 		default:
 			appendGone(d.w, p.ID)
 		}

@@ -18,6 +18,8 @@ type readProgress struct {
 	after   stream.ID    // last entry read from the consumer's history
 	beganMS int64        // when the command began
 	streams []fromStream // streams that delivered something
+
+	textBytes int // of the replies of all pieces
 }
 
 // fromStream is the part of the reply for one stream.
@@ -26,6 +28,9 @@ type fromStream struct {
 	n       int64
 	entries resp.Joined
 }
+
+// SizeBytes implements machine.Found.
+func (d *readProgress) SizeBytes() int { return d.textBytes }
 
 // progress returns how far an XREADGROUP in pieces has got.
 func progress(p *machine.Pieces) *readProgress {
@@ -136,6 +141,7 @@ func tookDelivery(p *machine.Pieces, m *machine.Machine, w *resp.Writer, res mac
 		}
 		from := &d.streams[len(d.streams)-1]
 		from.n += n
+		d.textBytes += w.Len()
 		from.entries.Take(w, at)
 	}
 	p.N += n

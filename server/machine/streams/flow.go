@@ -78,7 +78,11 @@ func (d *delivery) write(c *stream.Cursor, idleMS, count int64) bool {
 	if !d.room.admitEntry(c, extra) {
 		return false
 	}
-	appendDelivered(d.w, c, &d.form, idleMS, count)
+	if d.copies && d.w != nil && !c.InBundle() {
+		appendCopied(d.w, c, &d.form, idleMS, count)
+	} else {
+		appendDelivered(d.w, c, &d.form, idleMS, count)
+	}
 	return true
 }
 

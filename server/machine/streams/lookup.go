@@ -149,9 +149,11 @@ func appendEntry(w *resp.Writer, c *stream.Cursor) {
 	}
 }
 
-// isLarge reports whether w may write the values of the entry under c later.
+// isLarge reports whether w may write the values of the entry under c later. Smaller entries
+// count as large if the reply is full or its pieces are small.
 func isLarge(w *resp.Writer, c *stream.Cursor) bool {
-	return w.Piece > 0 && c.PackedBytes() >= largeEntry
+	size := c.PackedBytes()
+	return size >= minCopied && w.Piece > 0 && (size >= largeEntry || (size >= 2*w.Piece || w.Full()) && !c.InBundle())
 }
 
 // appendLargeFields writes the fields under c. It does not copy long values if the reply is long.

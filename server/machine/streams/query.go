@@ -86,9 +86,13 @@ func queryXRead(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		before := w.Len()
 		head, n := beginKey(w, key, room.left()), 0
 		for room.more() && c.Next() && room.admitEntry(&c, 0) {
-			appendEntry(w, &c)
 			n++
-			if (w.Full() || keepsBlock(w, &c)) && !room.bySize {
+			if room.bySize {
+				appendDelivered(w, &c, &entryForm{}, 0, 0)
+				continue
+			}
+			appendEntry(w, &c)
+			if w.Full() || keepsBlock(w, &c) {
 				n += int(room.grant(putOffEntries(w, &c, room.left())))
 				break
 			}

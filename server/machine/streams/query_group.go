@@ -78,19 +78,31 @@ func queryXPendingRange(m *machine.Machine, op *machine.Op, w *resp.Writer) mach
 		appendPendings(w, g, c, count, form, image)
 		return 0
 	}
-	at := pendingsFrom(g, c, from)
-	if minIdle > 0 {
-		at.SkipIdle(nowMS - minIdle)
+	walk := func(g *groups.Group, from stream.ID) groups.PendingCursor {
+		at := pendingsFrom(g, sameConsumer(g, c), from)
+		if minIdle > 0 {
+			at.SkipIdle(nowMS - minIdle)
+		}
+		return at
 	}
+	at, deferred := walk(g, from), int64(0)
 	mark, n := w.Begin(), int64(0)
 	for n < count && at.Next() {
 		p := at.Pending()
 		if to.Less(p.ID) {
 			break
 		}
-		form.put(w, p)
+		if w.Full() {
+			deferred++
+		} else {
+			form.put(w, p)
+			from, _ = p.ID.Next()
+		}
 		n++
 		scratchOf(m).lastRead = p.ID
+	}
+	if deferred > 0 {
+		w.PutOff(&pendingRest{walk(o.Groups.Freeze().Get(op.Group), from), deferred, form})
 	}
 	w.End(mark, int(n))
 	return 0
@@ -199,10 +211,7 @@ func infoFull(w *resp.Writer, o *machine.Object, count int64) {
 	w.BulkString("entries")
 	c := o.Stream.Scan(stream.MinID, stream.MaxID)
 	appendEntries(w, &c, count)
-	set, image := steadyGroups(o, w, count)
-	if !image && w.Piece > 0 && o.Groups.Len() >= manyItems {
-		set, image = o.Groups.Freeze(), true
-	}
+	set, image := steadyGroups(o, w, -1) // COUNT bounds neither groups nor consumers
 	s := o.Stream
 	if image {
 		s = s.Freeze()

@@ -1,0 +1,154 @@
+package loop_test
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/streamd/streamd/tests/suite"
+)
+
+// do sends a command whose words have no spaces, and returns the reply.
+func (c *client) do(line string) string {
+	c.send(strings.Fields(line)...)
+	return c.read()
+}
+
+// addEntries appends the entries 1-0 to n-0, each with its own key k.
+func (c *client) addEntries(key string, n, size int) {
+	for i := 1; i <= n; i++ {
+		c.send("XADD", key, strconv.Itoa(i), "k", strconv.Itoa(i), "v", strings.Repeat("v", size))
+	}
+	for i := 1; i <= n; i++ {
+		c.want(fmt.Sprintf(`"%d-0"`, i))
+	}
+}
+
+// awaitOutput waits until the first client has unsent output, and returns its size.
+func (c *client) awaitOutput() (bytes int) {
+	field := regexp.MustCompile(` omem=(\d+)`)
+	for deadline := time.Now().Add(patience); bytes == 0; {
+		if time.Now().After(deadline) {
+			c.t.Fatal("no output waits")
+		}
+		bytes, _ = strconv.Atoi(field.FindStringSubmatch(c.do("CLIENT LIST ID 1"))[1])
+	}
+	return bytes
+}
+
+// exhaustMemory leaves the process no room, and waits until the server knows.
+func (r *rig) exhaustMemory(c *client) {
+	r.memory.Store(1 << 20)
+	for deadline := time.Now().Add(patience); !strings.HasPrefix(c.do("SET k v"), "-OOM"); {
+		if time.Now().After(deadline) {
+			r.t.Fatal("writes are not refused")
+		}
+	}
+}
+
+// TestChosenEntriesAreNotCopied: the reply is sent in pieces, and outlives its stream.
+func TestChosenEntriesAreNotCopied(t *testing.T) {
+	const read, entries = "XREADGROUP GROUP g c ", 500
+	for name, tt := range map[string]struct{ options, before, ask string }{
+		"filter":    {"FILTER .k>0", "PING", read + "STREAMS s >"},
+		"keyorder":  {"KEYFIELD k KEYORDER yes RETRY yes", "PING", read + "COUNT 500 STREAMS s >"},
+		"history":   {"VISIBILITY 1h", read + "STREAMS s >", read + "STREAMS s 0"},
+		"claim":     {"", read + "STREAMS s >", read + "CLAIM 0 STREAMS s >"},
+		"autoclaim": {"", read + "STREAMS s >", "XAUTOCLAIM s g d 0 0 COUNT 500"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, "appendfsync", "no")
+			c, x := r.client(), r.client()
+			x.addEntries("s", entries, 3000)
+			x.want("+OK", strings.Fields("XGROUP CREATE s g 0 "+tt.options)...)
+			x.do(tt.before)
+			before := r.startCounting()
+			c.send(strings.Fields(tt.ask)...)
+			c.taken()
+			x.want("+PONG", "PING")
+			if took := allocated() - before; took > entries*3000 {
+				t.Errorf("the reply took %d bytes", took)
+			}
+			x.awaitOutput()
+			x.want(":1", "DEL", "s")
+			rest, found := c.read(), false
+			for i := 1; i <= entries; i++ {
+				if _, rest, found = strings.Cut(rest, fmt.Sprintf(`"%d-0", *4["k", "%[1]d", "v", "vvv`, i)); !found {
+					t.Fatalf("entry %d is missing", i)
+				}
+			}
+		})
+	}
+}
+
+func TestPipelinesWaitWhileMemoryIsTight(t *testing.T) {
+	r := newRig(t, 1, "appendfsync", "no")
+	c, x := r.client(), r.client()
+	value := strings.Repeat("v", 3000)
+	x.want("+OK", "SET", "medium", value)
+	r.exhaustMemory(x)
+	if _, err := io.WriteString(c.conn, strings.Repeat("GET medium\r\n", 1000)); err != nil {
+		t.Fatal(err)
+	}
+	for range 100 { // each is a round in which the pipeline could go on
+		if waits := x.awaitOutput(); waits > 768<<10 {
+			t.Fatalf("%d bytes wait", waits)
+		}
+	}
+	for i := range 1000 {
+		if got := c.read(); got != `"`+value+`"` {
+			t.Fatalf("reply %d: %.50s", i, got)
+		}
+	}
+}
+
+func TestCopyingReadIsCutToItsRoom(t *testing.T) {
+	r := newRig(t, 1, "appendfsync", "no")
+	c := r.client()
+	c.want("+OK", strings.Fields("XGROUP CREATE s g 0 MKSTREAM FILTER .k>0")...)
+	c.want("+OK", "XCFGSET", "s", "DELETEACKED", "yes")
+	c.addEntries("s", 200, 1000)
+	r.exhaustMemory(c)
+	for left := 200; left > 0; {
+		n := strings.Count(c.do("XREADGROUP GROUP g c STREAMS s >"), `"k"`)
+		if n == 0 || n > min(left, 64) {
+			t.Fatalf("%d of %d entries were delivered", n, left)
+		}
+		left -= n
+	}
+}
+
+func TestStalledReaderGoesBeforeProducers(t *testing.T) {
+	suite.Long(t, "it sends much data")
+	r := newRig(t, 1, "dir", t.TempDir(), "appendfsync", "no")
+	c, x := r.client(), r.client()
+	x.addEntries("s", 2000, 16_000)
+	c.send("XRANGE", "s", "-", "+")
+	x.awaitOutput()
+	x.want(":1", "DEL", "s")
+	live := heap() - 8<<20
+	r.memory.Store(max(min(2*live, live+48<<20), live/4*5)) // the image does not fit beside the headroom
+	for deadline := time.Now().Add(patience); x.info("connected_clients") != "1"; x.do("SET k v") {
+		if time.Now().After(deadline) {
+			t.Fatal("the reader stays connected")
+		}
+	}
+	x.until("+OK", "SET", "k", "v")
+}
+
+func TestSubscriberCannotTakeTheLastMemory(t *testing.T) {
+	r := newRig(t, 1, "appendfsync", "no")
+	c, x := r.client(), r.client()
+	c.do("SUBSCRIBE news")
+	r.exhaustMemory(x)
+	for range 1000 { // stays below client-output-buffer-limit
+		if x.do("PUBLISH news "+strings.Repeat("v", 8000)) == ":0" {
+			return
+		}
+	}
+	t.Error("the subscriber stays connected")
+}
