@@ -17,6 +17,10 @@ func budgets() []mutant {
 			edits: []edit{{"server/internal/room/nodes.go", "return limits[minority]", "return limits[0]"}},
 		},
 		{
+			name: "unsent replies have no bound", pkg: "server/loop", test: "TestPipelinesWaitWhileMemoryIsTight",
+			edits: []edit{{table, "Replies:    {Tight, Critical,", "Replies:    {never, never,"}},
+		},
+		{
 			name: "dead letters have no bound", pkg: "server/executor", test: "TestLettersWaitForMemory",
 			edits: []edit{{table, "Letters:    {Overfull,", "Letters:    {never,"}},
 		},
