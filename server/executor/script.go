@@ -101,6 +101,7 @@ func (ex *Executor) eval(c *call) {
 	r := ex.nextScript()
 	r.c, r.allowOOM, r.wrote = c, sc.Flags&script.AllowOOM != 0, false
 	r.changed = false
+	r.run.LogBytes = 0
 	r.readOnly = spec.Flags&command.ReadOnly != 0 || sc.Flags&script.NoWrites != 0
 	r.tried = admittedAsRead(spec) && sc.Flags&script.NoWrites == 0
 	alone, deny, db, fieldsets := !ex.inExec, s.Deny, s.DB, s.Fieldsets
@@ -235,6 +236,7 @@ func (r *runningScript) call(args [][]byte) {
 		r.run.Stop(errScriptWaits)
 		return
 	}
+	r.run.LogBytes = c.shard.FrameBytes()
 	failed := s.W.Failed != failures
 	if failed {
 		ex.node.Stats.Error(s.W.LastError.Code())

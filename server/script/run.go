@@ -30,6 +30,9 @@ type Run struct {
 	// MaxBytes bounds each string and the reply. MaxHeapBytes ends the script when the process has
 	// more live bytes. With 0, only the fixed limits hold.
 	MaxBytes, MaxHeapBytes int64
+	// LogBytes is the size of the script's entry in the log so far, which Call updates. The heap
+	// keeps room for a copy of it.
+	LogBytes int
 
 	stop  error // see Stop
 	panic *crash
@@ -171,6 +174,8 @@ func (v *environment) ask(args [][]byte) lua.Value {
 		v.dog.end(r.stop)
 		v.state.Poll()
 	}
+	v.dog.keepRoom(r.LogBytes)
+	v.state.Count(len(r.Replies.Buf))
 	reply := replyReader{v.state, r.Replies.Buf}
 	return reply.value()
 }

@@ -234,6 +234,7 @@ func TestMemoryFollowsTheProcess(t *testing.T) {
 	e := New()
 	for text, want := range map[string]string{
 		"local t = {} for i = 1, 1e9 do t[i] = {} end":                  string(errNoMemory),
+		"local t = {} for i = 1, 1e9 do t[i] = ('x'):rep(4e6) end":      string(errNoMemory),
 		"return ('x'):rep(5e6)":                                         lua.TooLarge,
 		"for i = 1, 200 do local garbage = ('x'):rep(1e6) end return 7": ":7",
 	} {

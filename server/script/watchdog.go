@@ -34,6 +34,8 @@ type watchdog struct {
 	ask     atomic.Bool   // the goroutine that runs the script is to call check
 	maxHeap atomic.Uint64 // see Run.MaxHeapBytes
 
+	bufferMiB int // at the last keepRoom
+
 	most  uint64                       // maxGrowth, but in tests
 	clock func() time.Time             // likewise time.Now
 	cpu   func() (time.Duration, bool) // likewise threadTime
@@ -202,6 +204,14 @@ func (d *watchdog) allocate(bytes int) bool {
 	}
 	d.checkHeap(uint64(bytes))
 	return d.reason == nil
+}
+
+// keepRoom ends the script if a growing buffer could no longer be copied.
+func (d *watchdog) keepRoom(bufferBytes int) {
+	if mib := bufferBytes >> 20; mib != d.bufferMiB {
+		d.bufferMiB = mib
+		d.allocate(bufferBytes)
+	}
 }
 
 // checkHeap ends the script if the heap has no room for more bytes, even without its garbage.

@@ -10,15 +10,26 @@ func (L *State) ask(bytes int) {
 	}
 }
 
-// TooLong reports whether a string would exceed MaxString. Otherwise it asks for the memory of the
-// string and one copy. A buffer that grows in small steps asks once for each askBytes.
+// TooLong reports whether a string would exceed MaxString. Otherwise it calls Count.
 func (L *State) TooLong(size int) bool {
 	if size > L.MaxString {
 		return true
 	}
-	if size >= askBytes && (size <= L.asked || size >= L.asked+askBytes) {
-		L.asked = size
-		L.ask(2 * size)
-	}
+	L.Count(size)
 	return false
+}
+
+// Count notes a new string. After each askBytes, it asks for the memory of the string and one copy.
+// If the string is longer than the last one, only the difference counts, because callers report each
+// step of a growing buffer.
+func (L *State) Count(size int) {
+	L.unasked += size
+	if size > L.lastSize {
+		L.unasked -= L.lastSize
+	}
+	L.lastSize = size
+	if L.unasked >= askBytes {
+		L.unasked = 0
+		L.ask(max(2*size, askBytes))
+	}
 }

@@ -22,8 +22,8 @@ type State struct {
 	Alert     *atomic.Bool
 	Interrupt func() error
 	// Allocate reports whether there is memory for a large table or string. If not, it has set Alert.
-	Allocate func(bytes int) bool
-	asked    int // the size for which TooLong has last asked
+	Allocate          func(bytes int) bool
+	unasked, lastSize int // see Count
 
 	stack []Value // its length is the most that was used
 	base  int     // slot 0 of the running function

@@ -208,6 +208,7 @@ func TestScriptFailsBeforeTheProcess(t *testing.T) {
 			"local t = {} for i = 1, 1e9 do t[i] = i end",
 			"local t = {} for i = 1, 1e9 do t['k' .. i] = {} end",
 			"local t = {} for i = 1, 1e9 do t[i] = ('x'):rep(1e6) end",
+			"local t = {} for i = 1, 1e9 do t[i] = ('x'):rep(1e5) end",
 			"local s = 'x' while true do s = s .. s end",
 			"return ('x'):rep(5e8)",
 			"for i = 1, 1e9 do redis.call('XADD', 's', '*', 'f', ('x'):rep(1000)) end",
