@@ -41,6 +41,9 @@ type Run struct {
 // Stop has Call end the script, which cannot catch reason: the server is unable to go on with it.
 func (r *Run) Stop(reason error) { r.stop = reason }
 
+// largeReply is the size above which the buffer of a reply is not used again.
+const largeReply = 4 << 20
+
 // crash is a panic of Call. Other panics end only the script, but the server must not live on with
 // half a change.
 type crash struct {
@@ -177,6 +180,9 @@ func (v *environment) ask(args [][]byte) lua.Value {
 	v.dog.keepRoom(r.LogBytes)
 	v.state.Count(len(r.Replies.Buf))
 	reply := replyReader{v.state, r.Replies.Buf}
+	if cap(r.Replies.Buf) > largeReply {
+		r.Replies.Buf = nil // or it would count against the script until its end
+	}
 	return reply.value()
 }
 
