@@ -62,7 +62,7 @@ func (b *backPressure) awaitsMemory(c *call) bool {
 		return false
 	}
 	moves := b.spill.Active() && b.spill.MakeRoom()
-	if !moves && !b.memory.SnapshotFills(b.clock.uptime) && !b.shedding.makeRoom() {
+	if !moves && !b.memory.AwaitsReaders() && !b.memory.SnapshotFills(b.clock.uptime) && !b.shedding.makeRoom() {
 		return false
 	}
 	b.tasks.waitUntil(c, b.clock.uptime+spill.Poll)

@@ -20,6 +20,7 @@ type laggards struct {
 	reviewed time.Time
 	probed   time.Time
 	searched int64 // the Loop.turn of the last search for stalled readers
+	stalls   bool  // the last probe has found a reader for DropStalled
 	wanted   bool  // another goroutine has called DropStalled
 }
 
@@ -48,7 +49,7 @@ func (g *laggards) review() {
 		return
 	}
 	now, memory := time.Now(), g.l.executor.Memory()
-	if now.Sub(g.reviewed) < time.Millisecond {
+	if now.Sub(g.reviewed) < time.Millisecond && !g.wanted {
 		return
 	}
 	g.reviewed = now
@@ -80,6 +81,7 @@ func (g *laggards) probe(now time.Time) {
 		}
 		c.lag.unacked = left
 	}
+	g.stalls = slices.ContainsFunc(g.list, func(c *conn) bool { return c.retainsMuch() && c.stalled(now) })
 }
 
 // dropGrowing disconnects the clients that back pressure does not stop: those with much output that
@@ -103,17 +105,25 @@ func (g *laggards) dropGrowing(now time.Time) {
 // DropStalled implements memwatch.Readers.
 func (g *laggards) DropStalled() bool {
 	if !g.l.running { // the connections belong to the loop's goroutine
-		g.wanted = true
+		if g.stalls && !g.wanted {
+			g.wanted = true
+			g.l.Wake()
+		}
 		return false
 	}
-	g.wanted = false
+	g.wanted, g.stalls = false, false
 	if g.searched == g.l.turn || !g.l.executor.Memory().ProcessFull() {
 		return false
 	}
 	g.searched = g.l.turn
 	now := time.Now()
-	return g.drop(func(c *conn) bool { return c.stalled(now) && (c.goesOn() || c.waiting() > keepOut) })
+	return g.drop(func(c *conn) bool { return c.retainsMuch() && c.stalled(now) })
 }
+
+// Dropping implements memwatch.Readers.
+func (g *laggards) Dropping() bool { return g.wanted }
+
+func (c *conn) retainsMuch() bool { return c.goesOn() || c.waiting() > keepOut }
 
 // drop disconnects the chosen laggards, and reports whether there were any.
 func (g *laggards) drop(chosen func(*conn) bool) (dropped bool) {

@@ -124,7 +124,7 @@ func TestCopyingReadIsCutToItsRoom(t *testing.T) {
 
 func TestStalledReaderGoesBeforeProducers(t *testing.T) {
 	suite.Long(t, "it sends much data")
-	r := newRig(t, 1, "dir", t.TempDir(), "appendfsync", "no")
+	r := newRig(t, 2, "dir", t.TempDir(), "appendfsync", "no")
 	c, x := r.client(), r.client()
 	x.addEntries("s", 2000, 16_000)
 	c.send("XRANGE", "s", "-", "+")

@@ -13,6 +13,8 @@ import (
 type Readers interface {
 	// DropStalled disconnects the stalled ones, and reports whether it has freed any memory.
 	DropStalled() bool
+	// Dropping reports whether DropStalled has left its work to the goroutine that owns them.
+	Dropping() bool
 }
 
 // outputMemory tracks the replies that wait in connections.
@@ -60,6 +62,9 @@ func (w *Watch) ReadersDropped() {
 	runtime.GC()
 	w.watchProcess(w.Used(), readHeap())
 }
+
+// AwaitsReaders reports whether stalled readers are about to be dropped.
+func (w *Watch) AwaitsReaders() bool { return slices.ContainsFunc(w.output.readers, Readers.Dropping) }
 
 // readersMakeRoom drops stalled readers, and reports whether keys and values fit afterwards.
 func (w *Watch) readersMakeRoom() bool {
