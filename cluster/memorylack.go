@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/streamd/streamd/cluster/facts"
@@ -25,8 +26,7 @@ func (s *bundledShard) awaitMemory() {
 	snapshot, logBytes := s.snapshotIndex(), s.log.Bytes()
 	for lacksMemory(s.group.Lack()) && n.pause(lackPause) && !s.away() {
 		newest := s.snapshotIndex()
-		leader, _ := n.leaderOf(s.id)
-		fits := mayFit(int(s.id)-shardGroup, *n.room.Load(), n.watch.said(leader).Room)
+		fits := s.mayFit()
 		due := fits && time.Since(tried) >= wait
 		if newest > snapshot {
 			s.group.IfUnloaded(s.shortenLog)
@@ -64,16 +64,26 @@ func (s *bundledShard) shortenLog(committed uint64) {
 	}
 }
 
-// mayFit reports false if a node is known to be too small for the leader's state of a shard.
-func mayFit(at int, own, leader facts.Room) bool {
-	if at >= len(leader.Shards) || own.MemoryLimit == 0 || own.MemoryLimit >= leader.MemoryLimit {
-		return true
+// mayFit reports false if this node is known to be too small for the state. It asks all replicas,
+// because an attempt is least welcome during an election.
+func (s *bundledShard) mayFit() bool {
+	n := s.node
+	placed := n.host.committed.Load().shard(s.id)
+	return placed == nil || !slices.ContainsFunc(placed.Replicas, func(id string) bool {
+		return n.alive(id) && tooSmall(int(s.id)-shardGroup, *n.room.Load(), n.watch.said(id).Room)
+	})
+}
+
+// tooSmall reports whether a node has no room for a larger node's state of a shard.
+func tooSmall(at int, own, larger facts.Room) bool {
+	if at >= len(larger.Shards) || own.MemoryLimit == 0 || own.MemoryLimit >= larger.MemoryLimit {
+		return false
 	}
-	bytes := leader.Shards[at].Memory
+	bytes := larger.Shards[at].Memory
 	for other, size := range own.Shards {
 		if other != at {
 			bytes += size.Memory
 		}
 	}
-	return bytes <= own.Max.Memory
+	return bytes > own.Max.Memory
 }

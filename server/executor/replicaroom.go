@@ -24,7 +24,7 @@ func (r replica) build(load func(journal.State) error) (*machine.Machine, error)
 		s := &growingState{SplitState: into.(journal.SplitState), replica: r}
 		r.ex.Lock()
 		size := int(r.sh.Machine.SizeBytes())
-		s.besideOld = !r.sh.Absent()
+		s.besideOld = size > 0 && !r.sh.Absent()
 		r.ex.Unlock()
 		if r.ex.memory.Reserve(size) {
 			defer r.ex.memory.Release(size)

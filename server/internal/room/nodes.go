@@ -39,11 +39,11 @@ func (p Process) Within(limit int64) Budget {
 }
 
 // Brink returns the resident size above which the system is about to kill a process, and the size
-// to which a collection must then bring it. Both lie above the garbage collector's limit.
+// to which a collection must then bring it. Neither lies below the garbage collector's limit.
 func Brink(limit int64) (above, backTo int64) {
 	if limit <= 0 {
 		return math.MaxInt64, math.MaxInt64
 	}
-	margin := min(limit/20, 4*minHeadroom)
-	return limit - margin, limit - margin/2*3
+	margin := min(limit/12, minHeadroom/2+limit/50) // for the kernel, and for the next allocation
+	return limit - margin, limit - margin/5*6
 }
