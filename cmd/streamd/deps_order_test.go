@@ -56,6 +56,8 @@ rdb < server/migrate/upload
 server/machine, server/migrate/upload, aof/bundles < server/migrate
 NONE < server/internal/room
 server/internal/room < server/session
+server/machine/types, server/internal/room < server/internal/need
+server/internal/need < server/executor
 server/machine, server/settings, server/internal/room < server/internal/memwatch
 server/machine, aof < server/holdfile
 server/machine < server/obstacles

@@ -101,6 +101,12 @@ func (ex *Executor) runAcross(c *call) Outcome {
 			ex.expiry.expireDue(sh)
 		}
 	}
+	if err := roomForResult(ex, c, op, shards...); err == errAwaitsResults {
+		return ex.pressure.awaitResults(c)
+	} else if err != nil {
+		s.W.Error(err)
+		return Done
+	}
 	run := acrossShards[op.Kind]
 	if run == nil {
 		panic("executor: a command without keys that several shards cannot answer") // no other command gets here

@@ -51,6 +51,7 @@ func (ex *Executor) answerAside(c *call, find func() func(*resp.Writer)) Outcome
 	s, sh, since := c.s, c.shard, c.shard.Index()
 	sh.Show()
 	ex.remember(c)
+	defer ex.pressure.reserveResult(c, c.op.Kind)
 	return ex.act(s, c.spec, sh.Bit(), func(context.Context) func(*resp.Writer) {
 		var answer func(*resp.Writer)
 		ex.giveWay(func() { answer = find() })

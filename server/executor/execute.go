@@ -155,6 +155,9 @@ func (ex *Executor) runOp(c *call) Outcome {
 	if out.res&machine.Empty == 0 {
 		return Done
 	}
+	if out.waits {
+		return ex.pressure.awaitResults(c)
+	}
 	return ex.block(c, op, blockMS)
 }
 
@@ -162,6 +165,7 @@ func (ex *Executor) runOp(c *call) Outcome {
 type opOutcome struct {
 	res    machine.Result
 	small  bool // set by the caller: the op is to be divided, even if it is short
+	waits  bool // with Empty: the op has not run, see errAwaitsResults
 	pieces *machine.Pieces
 	aside  func() func(*resp.Writer)
 }
@@ -172,6 +176,10 @@ func (ex *Executor) applyOp(c *call, out *opOutcome) {
 	step := &opSteps[op.Kind]
 	if step.before != nil {
 		if err := step.before(ex, c); err != nil {
+			if err == errAwaitsResults {
+				*out = opOutcome{res: machine.Empty, waits: true}
+				return
+			}
 			s.W.Error(err)
 			return
 		}

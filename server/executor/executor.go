@@ -163,6 +163,8 @@ type call struct {
 	op   machine.Op
 	ctx  command.Ctx
 	keys [][]byte
+
+	resultBytes int64 // granted by the last roomForResult
 }
 
 // New returns an Executor for a machine whose state is loaded already.

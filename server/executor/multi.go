@@ -3,6 +3,7 @@ package executor
 import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -68,6 +69,10 @@ func (ex *Executor) queue(c *call, cost int) {
 	s := c.s
 	if s.QueueBytes += queuedBytes + cost; int64(s.QueueBytes) > min(ex.node.Settings.QueryBufferLimit(), int64(c.shard.MaxCommand())) {
 		s.Conn.Close("transaction larger than client-query-buffer-limit", true)
+		return
+	}
+	if cost >= stagedCommand && !ex.pressure.roomToQueue(cost) {
+		ex.reject(s, c.spec, memwatch.ErrProcessFull)
 		return
 	}
 	if s.QueueRoom == nil {

@@ -83,7 +83,7 @@ var opSteps = [machine.NumKinds]opStep{
 	machine.RandomKey:   {noKey: true},
 	machine.DBSize:      {noKey: true},
 
-	machine.Dump:         {before: roomForDump},
+	machine.Dump:         {before: boundDump},
 	machine.XDamagedList: {before: listDamage},
 	machine.XDamagedDrop: {before: listDamage},
 	machine.Function:     {before: roomForLibraries},

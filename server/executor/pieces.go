@@ -105,6 +105,7 @@ func (ex *Executor) runPieces(c *call, pieces *machine.Pieces, blockMS int64, ac
 	p.blockMS, p.entry = blockMS, session.NewSlowEntry(ex.node, s, c.spec.Redacted(c.args, nil))
 	p.task = ex.tasks.park(s, c.spec, session.TaskRuns)
 	p.task.seen = c.seen | c.shard.Bit()
+	ex.pressure.reserveResult(c, p.Whole().Kind)
 	ex.turns.list = append(ex.turns.list, p)
 	ex.options.Sooner()
 	return Parked

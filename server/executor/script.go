@@ -229,6 +229,7 @@ func (r *runningScript) call(args [][]byte) {
 	}
 	failures := s.W.Failed
 	c.spec, c.args = spec, args
+	r.deferLongReply(spec)
 	var took time.Duration
 	if ex.disk.shared == nil {
 		took = ex.runSampled(c)
@@ -237,6 +238,9 @@ func (r *runningScript) call(args [][]byte) {
 		return
 	}
 	r.run.LogBytes = c.shard.FrameBytes()
+	if len(s.W.Gaps) > 0 {
+		r.joinReply()
+	}
 	failed := s.W.Failed != failures
 	if failed {
 		ex.node.Stats.Error(s.W.LastError.Code())

@@ -31,6 +31,9 @@ func (ex *Executor) mustStage(c *call) bool {
 	if command.ResolveRelative(&op, c.spec.Name) != nil {
 		return false
 	}
+	if roomForResult(ex, c, &op, c.shard) != nil {
+		return false // runOp asks again, and waits or refuses
+	}
 	run := c.shard.Stage(&op, ex.nowMS)
 	draft, work := c.shard.Machine.Ahead(&op)
 	if run == nil && (work == nil || op.Kind.MayBeLong()) {
@@ -46,5 +49,6 @@ func (ex *Executor) mustStage(c *call) bool {
 		}
 		return p
 	})
+	ex.pressure.reserveResult(c, op.Kind)
 	return true
 }

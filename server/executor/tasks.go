@@ -38,6 +38,8 @@ type task struct {
 	cancel context.CancelFunc
 	busy   bool // a goroutine works for the task
 	ended  bool
+	// release ends the reservation for the result; nil: there is none.
+	release func()
 
 	prepared prepared
 	migrates *shard.Shard // the shard that a MIGRATE takes keys from; nil for other commands
@@ -45,6 +47,14 @@ type task struct {
 	load   load
 	miss   dryRun // the command at which a script was undone last
 	undone int    // how often the script was undone
+}
+
+// releaseIfIdle ends the reservation once nothing builds the result. A goroutine may outlive its task.
+func (t *task) releaseIfIdle() {
+	if t.release != nil && !t.busy && (t.ended || t.s.Task&session.TaskRuns == 0) {
+		t.release()
+		t.release = nil
+	}
 }
 
 // prepared is the result of the work that was done ahead of a command.
@@ -114,6 +124,7 @@ func (ts *tasks) unpark(t *task, states session.TaskState) {
 	}
 	delete(ts.bySession, s)
 	t.ended = true
+	t.releaseIfIdle()
 	if t.cancel != nil {
 		t.cancel()
 	}
@@ -150,6 +161,7 @@ func (ts *tasks) start(t *task, work func(context.Context), done func(wanted boo
 		defer ts.host.Unlock()
 		ts.workers.Vacate()
 		t.busy = false
+		t.releaseIfIdle()
 		done(!t.ended && !ts.host.Stopping())
 	})
 }

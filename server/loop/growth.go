@@ -1,8 +1,8 @@
 package loop
 
 import (
-	"github.com/streamd/streamd/pages"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/memwatch"
 )
 
 const (
@@ -41,7 +41,7 @@ func (c *conn) growLater() bool {
 	c.l.growing = append(c.l.growing, c)
 	c.rearm()
 	c.l.growers.Go(func() {
-		grown := pages.Grow(rest, size)
+		grown := memwatch.Grow(rest, size)
 		c.grown.Store(&grown)
 		c.l.Wake()
 	})

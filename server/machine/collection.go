@@ -80,7 +80,7 @@ func (s CollectionSpec[C]) Row() TypeSpec {
 		unpack:   func(o *Object, b []byte) { o.Items = s.Unpack(b) },
 		write:    func(x *objectWriter, f *Frozen) { x.encoded(f.items) },
 		read:     s.read,
-		dump:     func(f *Frozen, _ *Params) ([]byte, error) { return s.Dump(nil, f.items.(C)), nil },
+		dump:     s.dump,
 		load:     func(o *Object, v *rdb.Value, p *Params) { o.Items = s.Join(s.New(), v, p) },
 		join:     s.join,
 		parts:    func(f *Frozen, _ *Params) iter.Seq[[]byte] { return s.Parts(f.items.(C)) },
@@ -96,6 +96,12 @@ func (s CollectionSpec[C]) Row() TypeSpec {
 		t.ofTexts = func(texts [][]byte, p *Params) Collection { return s.Sorted(texts, p) }
 	}
 	return t
+}
+
+// dump allocates the payload at once, because a growing one needs more than twice its size.
+func (s CollectionSpec[C]) dump(f *Frozen, _ *Params) ([]byte, error) {
+	size := min(f.items.SizeBytes(), MaxStringBytes)
+	return s.Dump(make([]byte, 0, size+size/64), f.items.(C)), nil
 }
 
 // join is Join for the value of a key.

@@ -36,3 +36,10 @@ func (op *Op) SettleRoom() bool {
 	}
 	return op.lackedRoom
 }
+
+// Peek returns the value at a key in the database of op, for an estimate of its memory. It changes
+// nothing. It returns nil if the key does not exist, or is so small that it is packed.
+func (op *Op) Peek(m *Machine, key []byte) *Object {
+	o, _, _ := m.seek(op.DB, key)
+	return o
+}

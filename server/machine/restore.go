@@ -303,7 +303,12 @@ func (in *snapshotReader) key(m *Machine, kind ValueType) error {
 		return badSnapshot("key %q comes twice", in.name)
 	}
 	kept := *o
-	kept.key, kept.str = string(in.name), bytes.Clone(o.str)
+	kept.key = string(in.name)
+	if len(o.str) > longText && cap(o.str)-len(o.str) < len(o.str)/64 {
+		in.body = nil // the value takes the buffer, because a copy may not fit
+	} else {
+		kept.str = bytes.Clone(o.str)
+	}
 	m.insert(int(db), &kept)
 	m.settle()
 	m.packIdle()
@@ -465,6 +470,9 @@ func (in *snapshotReader) grow(body []byte, n uint64) []byte {
 	for n > 0 && in.err == nil {
 		step := int(min(n, 1<<20))
 		old := len(body)
+		if rest := int(n); old >= 1<<20 && rest <= 16*old { // enough has arrived to believe the length
+			body = slices.Grow(body, rest)
+		}
 		body = append(body, make([]byte, step)...)
 		in.full(body[old:])
 		n -= uint64(step)

@@ -163,10 +163,13 @@ func (o *Object) setText(text []byte, form uint8) {
 	o.form = form
 }
 
+// EditsInPlace reports whether a write to the first n bytes of a string needs no copy of it.
+func (o *Object) EditsInPlace(n int) bool { return !o.shared && cap(o.str) >= n }
+
 // grow makes the text of o at least n bytes long, filled with zeros, and safe to overwrite.
 func (o *Object) grow(n int) {
 	old := len(o.str)
-	if o.shared || cap(o.str) < n {
+	if !o.EditsInPlace(n) {
 		room := max(n, old)
 		if n > old && old > 0 {
 			room += min(room, 1<<20) // as Redis: double, at most 1 MiB ahead

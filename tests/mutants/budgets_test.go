@@ -21,6 +21,10 @@ func budgets() []mutant {
 			edits: []edit{{table, "Replies:    {Tight, Critical,", "Replies:    {never, never,"}},
 		},
 		{
+			name: "large results do not ask for memory", pkg: "server/executor", test: "TestLargeResultsAskForMemory",
+			edits: []edit{{"server/internal/room/result.go", "limit <= 0 ||", "limit >= 0 ||"}},
+		},
+		{
 			name: "dead letters have no bound", pkg: "server/executor", test: "TestLettersWaitForMemory",
 			edits: []edit{{table, "Letters:    {Overfull,", "Letters:    {never,"}},
 		},

@@ -39,6 +39,7 @@ type Watch struct {
 	process      processMemory
 	reservations reservations
 	output       outputMemory
+	results      results
 	bundles      bundleMemory
 	backPressure backPressure
 }

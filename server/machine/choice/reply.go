@@ -10,6 +10,10 @@ import (
 // written in parts (in a script, for example).
 const maxRepeated = 1 << 24
 
+// ScriptPiece is the Writer.Piece of a script. Its gaps are filled at once, so the whole reply will
+// be in memory.
+const ScriptPiece = 1 << 20
+
 // Source is a collection from which a command returns random elements.
 type Source interface {
 	Len() int
@@ -33,7 +37,7 @@ func Reply(w *resp.Writer, from Source, counted bool, count int64, seed uint64) 
 		}
 	case from == nil || count == 0:
 		w.Array(0)
-	case count < -maxRepeated && w.Room() == math.MaxInt:
+	case count < -maxRepeated && (w.Room() == math.MaxInt || w.Piece == ScriptPiece):
 		return resp.ErrOutOfRange
 	case count >= int64(from.Len()):
 		from.PutAll(w)

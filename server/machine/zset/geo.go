@@ -86,6 +86,11 @@ func searchOf(m *machine.Machine, op *machine.Op) (*search, error) {
 	if err != nil {
 		return nil, err
 	}
+	return searchIn(set, op)
+}
+
+// searchIn is searchOf for a set, which may be nil.
+func searchIn(set *T, op *machine.Op) (*search, error) {
 	var member Place
 	if set != nil && len(op.Args) > 0 {
 		if member = set.Find(op.Args[0]); !member.Found {

@@ -51,3 +51,23 @@ func lexEnd(set *T, end []byte, with byte) int {
 	}
 	return set.Before(end[1:], end[0] == with)
 }
+
+// Selected returns at most how many members of set a range, a move or a search selects.
+func Selected(op *machine.Op, set *T) int {
+	switch op.Kind {
+	case machine.GeoSearch, machine.GeoSearchStore:
+		s, err := searchIn(set, op)
+		if err != nil {
+			return 0
+		}
+		if s.count > 0 {
+			return min(s.count, s.left)
+		}
+		return s.left
+	case machine.ZMove:
+		from, to := moveRange(op, set)
+		return to - from
+	}
+	from, to := memberRange(op, set)
+	return to - from
+}

@@ -1,0 +1,153 @@
+package executor
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/streamd/streamd/internal/oom"
+	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/need"
+	"github.com/streamd/streamd/server/internal/room"
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/machine/choice"
+	"github.com/streamd/streamd/server/shard"
+)
+
+// An op whose result grows with the data asks for memory before it runs. That is a part of
+// opStep.before, so that other ops pay nothing for it.
+func init() {
+	for kind := range opSteps {
+		if !need.Grows(machine.Kind(kind)) {
+			continue
+		}
+		first := opSteps[kind].before
+		opSteps[kind].before = func(ex *Executor, c *call) error {
+			if first != nil {
+				if err := first(ex, c); err != nil {
+					return err
+				}
+			}
+			return roomForResult(ex, c, &c.op, c.shard)
+		}
+	}
+}
+
+// errAwaitsResults means that a command has to wait until others have built their results.
+var errAwaitsResults = errors.New("other results take the memory")
+
+// roomForResult returns an error unless the process has memory for the result of op on these
+// shards. It sets c.resultBytes.
+func roomForResult(ex *Executor, c *call, op *machine.Op, shards ...*shard.Shard) error {
+	c.resultBytes = 0
+	if c.s.Task.Prepares() && ex.tasks.bySession[c.s].prepared.draft != nil {
+		return nil // it exists already
+	}
+	var size int64
+	for _, sh := range shards {
+		size += need.Request{Machine: sh.Machine, Op: op, NowMS: ex.nowMS, Whole: ex.whole(c)}.Bytes()
+	}
+	if size < room.MinAskedBytes && !dumpsBundles(c, op) {
+		return nil
+	}
+	fits, soon := ex.memory.Fits(size)
+	switch {
+	case fits, !soon && need.Frees(op.Kind):
+		c.resultBytes = size
+		return nil
+	case soon && !ex.whole(c):
+		return errAwaitsResults
+	case op.Kind == machine.Dump:
+		return resp.Error(fmt.Sprintf("OOM a DUMP of this %s needs %d MiB, more than the process has left: "+
+			"use MIGRATE or streamd backup", c.shard.Machine.TypeAt(op.DB, op.Key), size>>20+1))
+	}
+	err := resp.Error(fmt.Sprintf("OOM this %s needs %d MiB, more than the process has left: "+
+		"work on smaller parts, or add memory.", strings.ToUpper(c.spec.Name), size>>20+1))
+	if op.Kind.Writes() {
+		err += oom.Quote
+	}
+	return err
+}
+
+func dumpsBundles(c *call, op *machine.Op) bool {
+	if op.Kind != machine.Dump {
+		return false
+	}
+	o := op.Peek(c.shard.Machine, op.Key)
+	return o != nil && o.Type() == machine.TypeStream && o.Stream.Bundled()
+}
+
+// boundDump refuses the DUMP of a bundled stream that is too large for a reply. It reads no bundle.
+func boundDump(_ *Executor, c *call) error {
+	op := &c.op
+	if dumpsBundles(c, op) && op.Peek(c.shard.Machine, op.Key).Stream.DataBytes() > machine.MaxStringBytes {
+		return resp.ErrStringTooLong
+	}
+	return nil
+}
+
+// awaitResults parks a command that got errAwaitsResults.
+func (b *backPressure) awaitResults(c *call) Outcome {
+	b.tasks.waitUntil(c, b.clock.uptime+stalledFor)
+	b.sooner()
+	return Again
+}
+
+// reserveResult reserves the bytes that roomForResult has granted to an op, if a task builds its
+// result.
+func (b *backPressure) reserveResult(c *call, kind machine.Kind) {
+	if t := b.tasks.bySession[c.s]; t != nil && t.release == nil && need.Grows(kind) && c.resultBytes > 0 {
+		t.release = b.memory.Build(c.resultBytes)
+	}
+}
+
+// roomToQueue reports whether a transaction can keep a copy of large arguments, and log them.
+func (b *backPressure) roomToQueue(cost int) bool {
+	fits, _ := b.memory.Fits(2 * int64(cost))
+	return fits
+}
+
+// errScriptReply ends a script, which is undone.
+const errScriptReply resp.Error = "OOM a command of the script has a larger reply than the process has memory for: " +
+	"read smaller parts."
+
+// deferLongReply lets the next command of a script put off a long reply, for joinReply. Entries on
+// disk can be read only during the command.
+func (r *runningScript) deferLongReply(spec *command.Spec) {
+	w := &r.c.s.W
+	w.Piece = 0
+	if r.ex.disk.shared == nil || spec.Cats&command.CatStream == 0 {
+		w.Piece = choice.ScriptPiece
+	}
+}
+
+// joinReply fills the gaps of a reply, or ends the script. After each piece it asks for the size
+// that the reply has reached, because joining makes a copy, and so does Lua.
+func (r *runningScript) joinReply() {
+	w := &r.c.s.W
+	var rest resp.Joined
+	rest.Take(w, 0)
+	var pieces [][]byte
+	var size int64
+	for more := true; more; {
+		piece := resp.Writer{RESP3: w.RESP3}
+		more = rest.Append(&piece, room.MinAskedBytes)
+		pieces = append(pieces, piece.Buf)
+		size += int64(piece.Len())
+		if !r.roomForReply(size) {
+			return
+		}
+	}
+	w.Buf = slices.Concat(pieces...)
+	r.roomForReply(size) // the pieces are garbage now
+}
+
+func (r *runningScript) roomForReply(size int64) bool {
+	fits, _ := r.ex.memory.Fits(size)
+	if !fits {
+		r.run.Stop(errScriptReply)
+	}
+	return fits
+}

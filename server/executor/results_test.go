@@ -1,0 +1,44 @@
+package executor_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// The heap belongs to all tests, so the limit here is either far below it or far above it.
+
+func TestLargeResultsAskForMemory(t *testing.T) {
+	r := newRig(t)
+	r.talk(`
+		a: EVAL "for i = 1, 2000 do redis.call('SADD', 's', i .. string.rep('x', 1000)) end return 1" 0
+		a< :1
+		a: SADD small v
+		a< :1
+	`)
+	r.memory = 1 << 20 // no tick follows, so the stage stays
+	for line, want := range map[string]string{
+		"DUMP s":               "-OOM a DUMP of this set needs",
+		"COPY s d":             "-OOM this COPY needs",
+		"SORT s ALPHA":         "-OOM this SORT needs",
+		"SINTER s s":           "-OOM this SINTER needs",
+		"ZUNIONSTORE d 1 s":    "-OOM this ZUNIONSTORE needs",
+		"SETRANGE d 9000000 v": "-OOM this SETRANGE needs 9 MiB",
+		"SDIFFSTORE d s s":     ":0",
+		"SINTERSTORE d s none": ":0",
+		"COPY small other":     ":1",
+		`EVAL "redis.call('SET', 'd', 1) return redis.pcall('SMEMBERS', 's')" 0`: "OOM a command of the script",
+	} {
+		r.talk("a: " + line)
+		if got := r.client("a").heard(); !strings.Contains(got, want) {
+			t.Errorf("%s: got %.200s, want %s", line, got, want)
+		}
+		r.talk("a: EXISTS d\na< :0")
+	}
+	r.memory = 1 << 40
+	r.talk(`
+		a: EVAL "return #table.concat(redis.call('SMEMBERS', 's'))" 0
+		a< :2006893
+		a: SINTERSTORE d s s
+		a< :2000
+	`)
+}

@@ -1,0 +1,10 @@
+package room
+
+// MinAskedBytes is the size from which the result of a command asks for its memory.
+const MinAskedBytes = 64 << 10
+
+// ResultFits reports whether a process that uses inUse bytes of a limit can allocate size more.
+// inUse includes the runtime's own memory, so it may exceed the share that may be live.
+func ResultFits(limit, inUse, size int64) bool {
+	return limit <= 0 || inUse+size <= limit/100*(temporaryPercent+criticalPercent)
+}
