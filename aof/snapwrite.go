@@ -62,7 +62,7 @@ func createSnapshot(fs FS, dir string, info SnapshotInfo, temp string) (*Snapsho
 	}
 	f, err := fs.Create(filepath.Join(dir, w.temp))
 	if err != nil {
-		return nil, fmt.Errorf("create snapshot: %w", err)
+		return nil, fmt.Errorf("create snapshot: %w", markNoSpace(err))
 	}
 	w.file = f
 	w.begin()
@@ -113,8 +113,8 @@ func (w *SnapshotFile) put(b []byte) {
 		w.err = errors.New("the snapshot was committed or aborted")
 		return
 	}
-	if _, err := w.file.WriteAt(b, w.off); err != nil {
-		w.err = fmt.Errorf("write snapshot: %w", err)
+	if err := w.writeLeavingRoom(b); err != nil {
+		w.err = fmt.Errorf("write snapshot: %w", markNoSpace(err))
 		return
 	}
 	w.off += int64(len(b))

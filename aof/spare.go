@@ -145,6 +145,9 @@ type spareJob struct {
 func (j *spareJob) run() {
 	l := j.log
 	defer l.spawned.Done()
+	if !j.reuse {
+		j.size = min(j.size, l.segmentLimit())
+	}
 	file, seed, cold, err := j.prepare()
 	if errors.Is(err, syscall.ENOSPC) && j.least < j.size && !j.reuse {
 		j.drop(file)
@@ -293,8 +296,9 @@ func (l *Log) recycle(dropped []*segment) error {
 // zeros and another salt inside. That is safe because only segments wholly covered by a durable snapshot come here, and
 // recovery tells those by the names alone and never reads them.
 func (l *Log) recycleOne(s *segment) error {
+	ample := l.segmentLimit() == l.opts.SegmentBytes
 	l.mu.Lock()
-	keep := l.fills() && s.size == l.opts.SegmentBytes && len(l.spare.recycled) < maxRecycled
+	keep := ample && l.fills() && s.size == l.opts.SegmentBytes && len(l.spare.recycled) < maxRecycled
 	l.spare.serial++
 	name := fmt.Sprintf("spare-%d%s", l.spare.serial, tempSuffix)
 	l.mu.Unlock()

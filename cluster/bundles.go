@@ -24,7 +24,7 @@ import (
 //	bundlepace.go    a follower that is slower than its leader
 //	bundleroom.go    memory and disk space of a shard's nodes
 
-// BundleOptions connect a node to the bundles of its shards. All fields are required.
+// BundleOptions connect a node to the bundles of its shards. Only Tight may be nil.
 type BundleOptions struct {
 	Store *bundles.Store
 	// Named reads the names of the bundles that a shard's state needs from the head of that state.
@@ -32,6 +32,8 @@ type BundleOptions struct {
 	// Full reports whether the free disk space is below the reserve, and Scarce whether it is below
 	// half of the reserve. They must not block.
 	Full, Scarce func() bool
+	// Tight reports whether the disk has no room to keep the log for other nodes. It must not block.
+	Tight func() bool
 }
 
 // bundledShard manages the bundles of one shard on this node.

@@ -76,7 +76,10 @@ func (b bundlesFirst) InstallSnapshot(id raft.ServerID, target raft.ServerAddres
 	if len(names) == 0 {
 		// The transport reads only once it has a connection, so no log is kept for a dead node.
 		keep := sync.OnceFunc(func() { s.change(func() { t.keep = index }) })
-		err := b.Transport.InstallSnapshot(id, target, args, resp, watchedReader{data, keep})
+		err := b.Transport.InstallSnapshot(id, target, args, resp, watchedReader{data, func() error {
+			keep()
+			return s.stillKept(t)
+		}})
 		if err != nil {
 			s.change(func() { t.keep = 0 })
 		}
@@ -90,17 +93,19 @@ func (b bundlesFirst) InstallSnapshot(id raft.ServerID, target raft.ServerAddres
 		s.change(func() { t.keep = 0 })
 		return errOutdated
 	}
-	return b.Transport.InstallSnapshot(id, target, args, resp, data)
+	return b.Transport.InstallSnapshot(id, target, args, resp, watchedReader{data, func() error { return s.stillKept(t) }})
 }
 
-// watchedReader calls a function before each read.
+// watchedReader calls a function before each read, and fails with its error.
 type watchedReader struct {
 	io.Reader
-	before func()
+	before func() error
 }
 
 func (r watchedReader) Read(p []byte) (int, error) {
-	r.before()
+	if err := r.before(); err != nil {
+		return 0, err
+	}
 	return r.Reader.Read(p)
 }
 
@@ -222,20 +227,26 @@ func (n *Node) pause(d time.Duration) bool {
 }
 
 // tendTransfers moves the kept part of the log along with the followers that catch up, and drops it
-// when they have caught up or make no progress. If the disk is full, no log is kept for them.
+// when they have caught up or make no progress. A tight disk keeps no log before the snapshot.
 func (s *bundledShard) tendTransfers() {
-	noRoom := s.node.noRoom()
+	tight := s.diskTight()
+	trail := int64(0)
+	if tight {
+		trail = tightTrailBytes / int64(len(s.node.bundledShards()))
+	}
+	s.log.LimitTrail(trail)
 	freed := false
 	s.change(func() {
 		for id, t := range s.transfers {
-			if noRoom && t.keep > 0 {
-				t.keep, freed = 0, true
+			if tight && t.keep > 0 && t.keep < s.durable.Load().index {
+				s.giveUp(id, t)
 			}
 			synced := s.group.SyncedBy(raft.ServerID(id))
 			switch {
 			case t.busy:
 			case t.keep > 0 && t.goal > 0 && synced >= t.goal, time.Since(t.active) > keepFor:
 				delete(s.transfers, id)
+				s.node.outrun.Delete(replicaKey{s.id, id})
 				freed = true
 			case t.keep > 0 && synced > t.keep:
 				t.keep, t.active = synced, time.Now()
@@ -243,9 +254,10 @@ func (s *bundledShard) tendTransfers() {
 			t.goal = s.group.Raft().LastIndex()
 		}
 	})
-	if freed && s.group.Leads() {
+	if tight || freed && s.group.Leads() {
 		// An idle shard would keep the entries until its next snapshot. A failure ends the node.
-		upTo := min(s.group.Status().SnapshotIndex, s.group.Raft().AppliedIndex())
-		s.chore(&s.trimming, func() { _ = s.log.DeleteRange(1, upTo) })
+		s.chore(&s.trimming, func() {
+			_ = s.log.DeleteRange(1, min(s.group.Status().SnapshotIndex, s.group.Raft().AppliedIndex()))
+		})
 	}
 }

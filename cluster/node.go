@@ -236,6 +236,7 @@ type Node struct {
 
 	// By group. An element is set before that of groups, and may be read once the group is open.
 	bundled   [1 + store.MaxShards]*bundledShard    // nil without NodeOptions.Bundles
+	outrun    sync.Map                              // a set of replicaKey, see gaveUpOn
 	splitters [1 + store.MaxShards]journal.Splitter // nil if the host is none
 	splits    splitDriver
 

@@ -119,6 +119,7 @@ func (n *Node) look() *View {
 		if p := n.watch.peers[m.ID]; p != nil {
 			nv.Asked, nv.Heard, nv.RTT = p.askedAt, p.heardAt, p.rtt
 			nv.SentinelPort, nv.NoRoom = p.status.SentinelPort, p.status.NoRoom
+			nv.Outrun = gaveUpOn(n, m.ID)
 			nv.Users, nv.Report = p.status.Users, p.report
 			nv.SyncTime = p.status.Vitals.Sync.Median
 			nv.Room = p.status.Room
@@ -241,7 +242,7 @@ func (v *View) same(o *View) bool {
 		v.Split == o.Split && slices.EqualFunc(v.Nodes, o.Nodes, func(a, b NodeView) bool {
 		return a.Member == b.Member && a.Health == b.Health && a.Level == b.Level && a.Connected == b.Connected &&
 			a.SentinelPort == b.SentinelPort && a.NoRoom == b.NoRoom && a.WrongClock == b.WrongClock &&
-			a.Room.MemoryLimit == b.Room.MemoryLimit
+			a.Room.MemoryLimit == b.Room.MemoryLimit && a.Outrun == b.Outrun
 	}) &&
 		slices.EqualFunc(v.Shards, o.Shards, func(a, b ShardView) bool { return a.same(&b) })
 }

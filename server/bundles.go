@@ -36,6 +36,7 @@ func (s *Server) makeBundles(fsys aof.FS, parts *executor.Options) {
 	}
 	s.bundles = bundles.New(fsys, dir, bundles.Options{Compression: compression, CacheBytes: cacheBytes, Log: s.logger})
 	parts.Bundles = s.bundles
+	parts.DiskTight = s.diskTight.Store
 }
 
 // replayCacheBytes is the size of the cache until the executor sets it. The smallest stream-memory

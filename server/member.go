@@ -157,6 +157,7 @@ func (m *member) open(ctx context.Context) error {
 	}
 	o.Bundles = &cluster.BundleOptions{
 		Store: s.bundles, Named: machine.SnapshotBundles, Full: s.executor.DiskFull, Scarce: s.executor.DiskScarce,
+		Tight: s.diskTight.Load,
 	}
 	o.Purge = &s.directory
 	o.Splits = &cluster.SplitOptions{

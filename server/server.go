@@ -31,6 +31,9 @@ type Server struct {
 	log      *aof.Log
 	journal  *aof.Local // nil with appendonly no
 	bundles  *bundles.Store
+
+	diskTight atomic.Bool // see executor.Options.DiskTight
+
 	backups  backups
 	executor *executor.Executor
 	loops    []*loop.Loop

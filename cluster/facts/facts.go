@@ -48,7 +48,8 @@ type Contact struct {
 	Links      []peer.LinkView // connections between this node and the peer
 	Reconnects int64           // how often this node had to reconnect to the peer
 
-	NoRoom bool // the node has bundles, and its disk has reached the reserve
+	NoRoom bool // the node's disk has reached the reserve
+	Outrun bool // this node has no disk space for the log that the peer needs to catch up
 
 	SyncTime  time.Duration // median of the recent syncs of the node's log; 0: unknown
 	Probation bool          // the node was impaired lately, so balancing gives it no leadership

@@ -27,6 +27,16 @@ const (
 // UseFollower tells the transport which replica it serves.
 func (t *Transport) UseFollower(f Follower) { t.follower.Store(&f) }
 
+// roomFor returns an error if the follower says that it cannot store the entries of a request.
+func (t *Transport) roomFor(m *raft.AppendEntriesRequest, bytes int) error {
+	if f := t.follower.Load(); f != nil && len(m.Entries) > 0 {
+		if disk, ok := (*f).(interface{ RoomFor(bytes int) error }); ok {
+			return disk.RoomFor(bytes)
+		}
+	}
+	return nil
+}
+
 // throttle delays the answer to a request with entries while the follower is overloaded, and
 // reports whether it did. A leader has only one such request in flight, so it waits. Answers to
 // heartbeats overtake the delayed answer.

@@ -137,6 +137,9 @@ func (t *Transport) take(q *peerRequest, data io.Reader) error {
 	if m, ok := q.command.(*raft.AppendEntriesRequest); ok {
 		boundCommit(m)
 		t.skipSnapshot(m)
+		if err := t.roomFor(m, q.size); err != nil {
+			return err
+		}
 		if f := t.follower.Load(); f != nil && m.LeaderCommitIndex > 0 {
 			m.LeaderCommitIndex = (*f).LimitCommit(m.LeaderCommitIndex)
 		}

@@ -1,5 +1,7 @@
 package store
 
+import "cmp"
+
 // keepBytes bounds the size of the entries that Keep retains. The bound is four times the
 // snapshot's size if that is more.
 const keepBytes = 1 << 30
@@ -8,10 +10,14 @@ const keepBytes = 1 << 30
 // ends the retention.
 func (g *GroupLog) Keep(from uint64) { g.kept.Store(from) }
 
+// LimitTrail sets how many bytes of entries DeleteRange retains apart from those of Keep. 0 restores
+// the default.
+func (g *GroupLog) LimitTrail(bytes int64) { g.maxTrail.Store(bytes) }
+
 // keptBegin returns the first entry that stays in the log after a snapshot of the given size. The
 // caller holds mu.
 func (g *GroupLog) keptBegin(snapshotBytes int64) uint64 {
-	begin := g.trailBegin(max(trailBytes, snapshotBytes))
+	begin := g.trailBegin(cmp.Or(g.maxTrail.Load(), max(trailBytes, snapshotBytes)))
 	from := g.kept.Load()
 	if from == 0 || from >= begin || g.reach(from, g.last(), max(keepBytes, 4*snapshotBytes)) < g.last() {
 		return begin

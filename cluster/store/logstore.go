@@ -24,6 +24,7 @@ type GroupLog struct {
 	trail     int           // how many entries are kept for nodes that are behind
 	masked    atomic.Uint64 // see MaskSnapshotEnd; 0: nothing
 	kept      atomic.Uint64 // see Keep; 0: nothing
+	maxTrail  atomic.Int64  // see LimitTrail
 
 	late    lateSyncs
 	storing sync.Mutex // one StoreLogs or DeleteRange at a time; taken before mu
@@ -315,10 +316,7 @@ func (g *GroupLog) MaskSnapshotEnd(index uint64) (end func()) {
 func (g *GroupLog) Bytes() int64 { return g.logs.Size() }
 
 // SnapshotBytes is the size of the group's newest snapshot. Behind was called before.
-func (g *GroupLog) SnapshotBytes() int64 {
-	_, _, size := g.snapshots.Newest()
-	return size
-}
+func (g *GroupLog) SnapshotBytes() int64 { return g.snapshots.bytes.Load() }
 
 // getPlaceholder answers for the entry that the newest snapshot ends with, when that is not in the log. It is never sent to another node: a node that
 // lacks it lacks the one before too. Only the very first entry has none before it, so for that there is no placeholder.

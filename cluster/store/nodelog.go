@@ -109,6 +109,9 @@ func (s *NodeLog) Progress() (written, synced uint64) { return s.log.Written(), 
 // Waiting returns for how long a write or sync under way has waited for the disk.
 func (s *NodeLog) Waiting() time.Duration { return s.log.Waiting() }
 
+// HasRoom reports whether the disk has room to append so many bytes.
+func (s *NodeLog) HasRoom(bytes int64) bool { return s.log.HasRoom(bytes) }
+
 // Ready says why this node should not lead any more before its disk is full, or nil.
 func (s *NodeLog) Ready() error {
 	if err := s.fail.Err(); err != nil {

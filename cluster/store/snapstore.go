@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/internal/journal"
 )
 
 // Snapshots keeps the newest snapshot of a group, as raft.SnapshotStore. The file has aof's format, and its body begins with what Raft has to know of
@@ -23,10 +25,10 @@ type Snapshots struct {
 
 	committed func() error // see AfterCommit; may be nil
 
-	mu     sync.Mutex // guards what follows: Raft takes a snapshot and installs another at the same time
-	newest string     // name of the file, "": none
-	bytes  int64      // of that file
-	serial int        // makes temporary names unique
+	mu     sync.Mutex   // guards what follows: Raft takes a snapshot and installs another at the same time
+	newest string       // name of the file, "": none
+	bytes  atomic.Int64 // of that file; also read without mu, which is held during syncs
+	serial int          // makes temporary names unique
 }
 
 // OpenSnapshots opens the snapshots in a group's directory and reads all of the newest, which must be sound. Older ones, which a crash
@@ -96,7 +98,7 @@ func (s *Snapshots) verify() error {
 	if err := r.Verify(); err != nil {
 		return err
 	}
-	s.bytes = r.Info().Size
+	s.bytes.Store(r.Info().Size)
 	return s.fs.SyncDir(s.dir)
 }
 
@@ -138,7 +140,7 @@ func (s *Snapshots) Newest() (index, term uint64, bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	index, term, _ = aof.ParseSnapshotName(s.newest)
-	return index, term, s.bytes
+	return index, term, s.bytes.Load()
 }
 
 // OpenNewest opens the file of the newest snapshot. The file stays readable when the snapshot is replaced; whoever opened it closes it.
@@ -256,11 +258,24 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	info := aof.SnapshotInfo{Index: index, Term: term, CreatedMS: time.Now().UnixMilli()}
 	f, err := aof.CreateSnapshot(s.fs, s.dir, info, fmt.Sprintf(".%d", s.serial))
 	if err != nil {
-		return nil, s.fail.Set(err)
+		return nil, s.writeFailed(err)
 	}
 	k := &snapshotSink{store: s, file: f}
 	_, err = k.Write(head)
+	if errors.Is(err, journal.ErrNoSpace) {
+		f.Abort()
+	}
 	return k, err
+}
+
+// writeFailed ends the store, unless a new snapshot only lacks space: the previous one and the log
+// are still whole then.
+func (s *Snapshots) writeFailed(err error) error {
+	err = fmt.Errorf("%s: %w", s.dir, err)
+	if errors.Is(err, journal.ErrNoSpace) {
+		return err
+	}
+	return s.fail.Set(err)
 }
 
 // refuse says why a snapshot is of no use: there is one of a later state.
@@ -294,7 +309,7 @@ func (k *snapshotSink) Write(p []byte) (int, error) {
 	}
 	n, err := k.file.Write(p)
 	if err != nil {
-		return n, k.store.fail.Set(fmt.Errorf("%s: %w", k.store.dir, err))
+		return n, k.store.writeFailed(err)
 	}
 	return n, nil
 }
@@ -302,7 +317,7 @@ func (k *snapshotSink) Write(p []byte) (int, error) {
 // Sync lets the writer choose how much the disk gets at a time.
 func (k *snapshotSink) Sync() error {
 	if err := k.file.Sync(); err != nil {
-		return k.store.fail.Set(fmt.Errorf("%s: %w", k.store.dir, err))
+		return k.store.writeFailed(err)
 	}
 	return nil
 }
@@ -333,12 +348,13 @@ func (k *snapshotSink) commit() error {
 	}
 	info, err = k.file.Commit()
 	if err != nil {
-		return s.fail.Set(fmt.Errorf("%s: %w", s.dir, err))
+		return s.writeFailed(err)
 	}
 	if s.newest != "" && s.newest != info.Name {
 		_ = aof.Discard(s.fs, filepath.Join(s.dir, s.newest)) // if it stays, the next start removes it
 	}
-	s.newest, s.bytes = info.Name, info.Size
+	s.newest = info.Name
+	s.bytes.Store(info.Size)
 	return nil
 }
 

@@ -72,6 +72,8 @@ type Options struct {
 	BeforeDrop func(at int, locked bool)
 	// FreeSpace returns the free bytes on the disk of Bundles; nil: they are unknown.
 	FreeSpace func() (free int64, ok bool)
+	// DiskTight is told whether the disk lacks the room to keep the log for other nodes. It may be nil.
+	DiskTight func(bool)
 }
 
 // Executor carries out the commands of all clients of a node, on the shards that the node has.

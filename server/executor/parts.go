@@ -92,7 +92,7 @@ func (ex *Executor) makeDiskParts() {
 	o, h, node, clock := &ex.options, partHost{ex}, ex.node, &ex.batchClock
 	ex.spill = spill.New(h, spill.Options{
 		Store: o.Bundles, Settings: node.Settings, Logger: o.Logger, Workers: ex.workers, Memory: ex.memory, Saver: ex.saver,
-		MemoryLimit: o.MemoryLimit, FreeSpace: o.FreeSpace, Sooner: o.Sooner,
+		MemoryLimit: o.MemoryLimit, FreeSpace: o.FreeSpace, Sooner: o.Sooner, Replicated: o.Replicated, Tight: o.DiskTight,
 	})
 	ex.pressure = backPressure{
 		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory, shedding: &ex.shedding,

@@ -39,6 +39,8 @@ type shedding struct {
 
 	diskBytes int64         // bytes of bundles that are still to be shed
 	diskAt    time.Duration // uptime from which diskBytes is renewed
+
+	snapshotBytes int64 // bytes in memory that are still to be shed, so that snapshots fit the disk
 }
 
 // shortage says which spare data has to go.
@@ -58,7 +60,9 @@ func (s *shedding) review() {
 		s.early.add(streams.TakeEarlyDeletions(sh.Machine))
 	}
 	s.early.log(s.timed.clock.uptime)
-	wanted, uptime := s.spill.WantedBytes(), s.timed.clock.uptime
+	wanted, resident := s.spill.WantedBytes()
+	s.snapshotBytes = resident
+	uptime := s.timed.clock.uptime
 	if wanted == 0 {
 		s.diskBytes = 0
 	} else if uptime >= s.diskAt {
@@ -112,6 +116,9 @@ func (s *shedding) run(refuses bool) (more bool) {
 		if survey == nil && s.diskBytes > 0 {
 			survey, largest = s.choose(shortage{bundled: true, urgent: true})
 		}
+		if survey == nil && s.snapshotBytes > 0 {
+			survey, largest = s.choose(shortage{resident: true, urgent: true})
+		}
 		if survey == nil {
 			return false
 		}
@@ -145,6 +152,10 @@ func (s *shedding) slightBytes() int64 { return max(s.memory.Most()/slightShare,
 func (s *shedding) shed(survey *spareSurvey, x spareStream) bool {
 	sh, key := x.shard, []byte(x.key)
 	bytes := max(s.memory.Most()/shedShare, minShedBytes)
+	if s.snapshotBytes > 0 {
+		bytes = max(min(bytes, s.snapshotBytes), minShedBytes)
+	}
+	inMemory := sh.Machine.SizeBytes()
 	sh.Shed = &shard.Shedding{DB: x.db, Key: x.key}
 	if x.finished {
 		sh.Shed.FinishedBytes = bytes
@@ -160,6 +171,7 @@ func (s *shedding) shed(survey *spareSurvey, x spareStream) bool {
 		return false
 	}
 	o := sh.Machine.StreamAt(x.db, key)
+	s.snapshotBytes -= max(inMemory-sh.Machine.SizeBytes(), 0)
 	s.diskBytes -= max(onDisk-o.Stream.DiskBytes(), 0)
 	if sh.Shed != nil && !more { // the stream's timed work is paused, so no command must wait for it
 		o.UnlistSpare()

@@ -150,6 +150,7 @@ func (ex *Executor) periodic(second bool) {
 	ex.takeRates()
 	ex.watchMemory()
 	ex.spill.Review()
+	ex.spill.SaveEarly()
 	ex.shedding.review()
 	ex.expiry.expireSome()
 	if second {

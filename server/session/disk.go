@@ -14,6 +14,7 @@ type DiskStatus struct {
 	ReclaimableBytes   int64 // of the files that no stream uses any more
 	FreeBytes          int64 // on the disk of the data directory; 0 if unknown
 	ReserveBytes       int64 // stream-disk-reserve in force
+	ExcessBytes        int64 // by how much a snapshot exceeds a third of the space for snapshots and log
 	Full               bool  // the reserve refuses commands
 
 	Reads, Damaged, Healed, Stalls, WriteErrors int64

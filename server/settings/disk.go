@@ -32,10 +32,10 @@ func diskRows() []Row {
 			Kind:    Amount,
 			Default: "auto",
 			Max:     maxLong,
-			Doc: "Disk space that is kept free while there are bundles. " +
+			Doc: "Disk space that is kept free for the next snapshot and the log. " +
 				"With less, the commands that `maxmemory` would refuse get OOM, but workers can go on. " +
-				"`auto` is 1 GiB plus twice the size of the snapshots, " +
-				"but at most their size plus an eighth of the space that the server can use.",
+				"`auto` is the size of the next snapshot plus a margin: an eighth of the space that the server can use, " +
+				"but at most 1 GiB plus the size of the snapshots. A larger value applies only while there are bundles.",
 			word: func(s *Settings) *atomic.Int64 { return &s.diskReserve },
 		},
 	}

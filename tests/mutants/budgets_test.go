@@ -37,6 +37,10 @@ func budgets() []mutant {
 			edits: []edit{{table, "Starts:     {Full, never, Critical}", "Starts:     {Full, never, Full}"}},
 		},
 		{
+			name: "the disk keeps no room for the next snapshot", pkg: "server/internal/room", test: "TestDiskBudget",
+			edits: []edit{{"server/internal/room/disk.go", "= d.Snapshot + d.Margin", "= d.Margin"}},
+		},
+		{
 			name: "data since the last collection is not counted", pkg: "server/internal/room", test: "TestProcessBudget",
 			edits: []edit{{"server/internal/room/memory.go", "-max(used-p.Data, 0)", ""}},
 		},

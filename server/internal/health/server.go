@@ -77,6 +77,16 @@ func checkDisk(s *server, found report) {
 		found("less disk space than stream-disk-reserve is free", advice)
 	case s.Disk != nil && room < min(s.env.DiskSizeBytes/10, ampleBytes):
 		found(fmt.Sprintf("%d MiB are left until %s", room>>20, limit), advice)
+	case s.disk.ExcessBytes > 0:
+		found("a snapshot takes over a third of the disk space, so stream-disk-reserve is near", advice)
+	}
+	if t := s.Topology.Load(); t != nil {
+		for i := range t.Nodes {
+			if n := &t.Nodes[i]; n.Outrun {
+				found("node "+name(n)+" cannot catch up: this disk has no room for the log that is written meanwhile",
+					"write less for a while, speed up the link to that node, or enlarge this disk")
+			}
+		}
 	}
 }
 

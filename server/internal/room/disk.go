@@ -1,10 +1,52 @@
 package room
 
-// DefaultReserve returns the default of stream-disk-reserve. usable is the free space plus the
-// server's own files, which is less than the volume if others share it.
-func DefaultReserve(usable, snapshots int64) int64 {
-	return min(1<<30+2*snapshots, usable/8+snapshots)
+// minGuardedBytes is the size of its files from which a single server without bundles keeps a
+// reserve. Below it, the disk is filled by others, and the log's own refusal does no harm.
+const minGuardedBytes = 16 << 20
+
+// Files has the sizes of a node's files and of its free disk space, in bytes. Files that wait for
+// deletion, and unused parts of segments, count as those of another program.
+type Files struct {
+	Free    int64
+	Log     int64 // with the entries that are kept for other nodes
+	Bundles int64
+
+	Snapshots int64 // of all shards
+	Next      int64 // estimate of their next snapshots
+	growth    int64 // of the snapshots that will be larger
+	overlap   int64 // the most that exists twice while a snapshot replaces another
 }
+
+// AddShard counts a shard by the sizes of its snapshot and of its state in memory. Log must be set.
+// Small keys take much less space in a snapshot than in memory, so the log also bounds the growth.
+func (f *Files) AddShard(snapshot, state int64) {
+	kept := min(state, snapshot)
+	growth := min(state-kept, f.Log-f.growth)
+	f.Snapshots += snapshot
+	f.Next += kept + growth
+	f.growth += growth
+	f.overlap = max(f.overlap, kept)
+}
+
+// Usable returns the free space plus the node's own files, which is less than the volume if others
+// share it.
+func (f *Files) Usable() int64 { return f.Free + f.Log + f.Bundles + f.Snapshots }
+
+// WorthGuarding reports whether a single server without bundles keeps a reserve.
+func (f *Files) WorthGuarding() bool { return f.Log+f.Snapshots >= minGuardedBytes }
+
+// Disk returns the budget with the default of stream-disk-reserve. Shards write their snapshots one
+// after the other.
+func (f *Files) Disk() Disk {
+	d := Disk{Free: f.Free, Snapshot: f.growth + f.overlap, Margin: min(f.Usable()/8, 1<<30+f.Snapshots)}
+	d.DefaultReserve = d.Snapshot + d.Margin
+	d.Reserve = d.DefaultReserve
+	return d
+}
+
+// Excess returns by how much the data exceeds a third of the space, which leaves too little for a
+// snapshot, the next one and a log of their size.
+func (f *Files) Excess() int64 { return max(f.Next-(f.Usable()-f.Bundles)/3, 0) }
 
 // Disk has the measurements of the disk of a node, in bytes.
 type Disk struct {
@@ -12,6 +54,8 @@ type Disk struct {
 	Free           int64
 	Reserve        int64 // in force
 	DefaultReserve int64
+	Snapshot       int64 // the part of DefaultReserve for the next snapshots
+	Margin         int64 // the part for what is logged until they are complete
 
 	// PeersFull reports whether a shard needs a node for its majority whose disk is Full.
 	PeersFull bool
@@ -28,12 +72,22 @@ func (d Disk) Below(bytes int64) bool { return d.Guarded && d.Free < bytes }
 func (d Disk) Stage() Stage {
 	full := d.Below(d.Reserve) || d.PeersFull
 	switch {
-	case d.Below(min(d.Reserve, d.DefaultReserve) / 2), full && d.Grown > d.Reserve/2:
+	case d.Below(min(d.Reserve, d.DefaultReserve) / 2), full && d.Grown > d.Reserve/2,
+		d.Reserve >= d.DefaultReserve && d.Below(d.Snapshot+d.Margin/4):
 		return Overfull
 	case full:
 		return Full
+	case d.Guarded && d.Free-d.Reserve < min(d.Margin, d.Reserve):
+		return Tight
 	case d.Guarded && d.Free/2 < d.Reserve:
 		return Crowded
 	}
 	return Ample
+}
+
+// SnapshotDue reports whether a snapshot should begin early to free space. changed is how many
+// bytes were logged or deleted since the last one began.
+func (d Disk) SnapshotDue(changed int64) bool {
+	stage := d.Stage()
+	return OldLog.OnDisk(stage) == Stops && changed > d.Margin/2 || stage >= Full && changed > d.Margin/4
 }

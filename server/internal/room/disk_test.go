@@ -19,3 +19,30 @@ func TestDiskStages(t *testing.T) {
 		}
 	}
 }
+
+func TestDiskBudget(t *testing.T) {
+	for name, c := range map[string]struct {
+		free, log int64
+		shards    [][2]int64 // snapshot and state
+		reserve   int64
+		stage     Stage
+	}{
+		"little data":         {780, 10, [][2]int64{{10, 10}}, 110, Ample},
+		"a long log":          {200, 590, [][2]int64{{10, 10}}, 110, Tight},
+		"a backlog":           {440, 160, [][2]int64{{200, 360}}, 460, Full},
+		"the margin is used":  {410, 190, [][2]int64{{200, 390}}, 490, Overfull},
+		"trimmed":             {440, 160, [][2]int64{{200, 0}}, 100, Ample},
+		"small keys":          {690, 10, [][2]int64{{100, 900}}, 210, Ample},
+		"one shard at a time": {400, 0, [][2]int64{{200, 200}, {200, 200}}, 300, Crowded},
+	} {
+		f := Files{Free: c.free, Log: c.log}
+		for _, shard := range c.shards {
+			f.AddShard(shard[0], shard[1])
+		}
+		d := f.Disk()
+		d.Guarded = true
+		if d.Reserve != c.reserve || d.Stage() != c.stage || d.SnapshotDue(60) != (c.stage >= Tight) || d.SnapshotDue(0) {
+			t.Errorf("%s: %+v is %v, want %v with a reserve of %d", name, d, d.Stage(), c.stage, c.reserve)
+		}
+	}
+}

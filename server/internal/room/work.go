@@ -18,6 +18,7 @@ const (
 
 	Finished // entries stay for KEEP
 	History  // events stay for TRACE
+	OldLog   // the log stays until the next automatic snapshot, and after it for other nodes
 	Letters  // ops add dead letters, results of totals and indexes, see Budget.OpBytes
 	Replies  // output waits for slow readers, see Budget.OutputStage
 )
@@ -49,6 +50,7 @@ var rules = [...]struct{ memoryBounds, memoryStops, diskStops Stage }{
 	Finished:   {never, Crowded, Crowded},
 	History:    {never, Tight, never},
 	Replies:    {Tight, Critical, never},
+	OldLog:     {never, never, Tight},
 	Letters:    {Overfull, never, Critical},
 }
 

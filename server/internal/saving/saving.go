@@ -51,6 +51,7 @@ type Saver struct {
 	running bool
 	rewrite bool // the snapshot under way was requested as a rewrite
 	final   bool // the server is stopping, and waits for this snapshot
+	early   bool // StartEarly is running
 
 	// These requests wait for the end of the current snapshot or transaction.
 	wantSave, wantRewrite, thenStop bool
@@ -107,6 +108,27 @@ func (v *Saver) Background(rewrite bool) error {
 // Schedule makes the next Tick start a snapshot, as for a log that has grown.
 func (v *Saver) Schedule() { v.wantRewrite = true }
 
+// StartEarly starts an automatic snapshot now, because the disk is short of space. It reports
+// whether it did.
+func (v *Saver) StartEarly() bool {
+	percentage, _ := v.options.Settings.AutoRewrite()
+	if percentage == 0 || v.waits() || v.host.InTransaction() || v.host.Stopping() {
+		return false
+	}
+	v.early = true
+	defer func() { v.early = false }()
+	return v.start(true) == nil // the error is in lastErr and in the log
+}
+
+// waits reports whether no automatic snapshot may begin now.
+func (v *Saver) waits() bool {
+	if v.running || v.options.Clock().Sub(v.lastTry) < 5*time.Second && v.lastErr != nil {
+		return true
+	}
+	// A restart discards a partial copy, and the log is no larger than that copy.
+	return !v.options.Replicated && v.host.Shards()[0].Machine.Source().Partial && !v.hasBundles()
+}
+
 // StartScheduled starts a snapshot that had to wait.
 func (v *Saver) StartScheduled() {
 	switch {
@@ -139,7 +161,7 @@ func (v *Saver) start(rewrite bool) error {
 	v.running, v.rewrite, v.started = true, rewrite, v.options.Clock()
 	v.done = make(chan struct{})
 	// With bundles the log can outgrow the state many times while a snapshot waits for a processor.
-	go v.run(list, v.changes(), v.final || v.hasBundles() && v.logSize() > 2*v.snapshotBytes())
+	go v.run(list, v.changes(), v.final || v.early || v.hasBundles() && v.logSize() > 2*v.snapshotBytes())
 	return nil
 }
 
@@ -285,11 +307,8 @@ func (v *Saver) snapshotBytes() (n int64) {
 // Tick starts a snapshot when a save point is reached or the log has grown enough.
 func (v *Saver) Tick() {
 	v.StartScheduled()
-	if v.running || v.options.Clock().Sub(v.lastTry) < 5*time.Second && v.lastErr != nil {
+	if v.waits() {
 		return
-	}
-	if !v.options.Replicated && v.host.Shards()[0].Machine.Source().Partial && !v.hasBundles() {
-		return // a restart discards a partial copy, and the log is no larger than that copy
 	}
 	for _, p := range v.options.Settings.SavePoints() {
 		if v.changes()-v.saved >= max(p.Changes, 1) && v.options.Clock().Sub(v.last) >= time.Duration(p.Seconds)*time.Second {

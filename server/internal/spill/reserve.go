@@ -23,17 +23,20 @@ type reserve struct {
 
 	near      bool // the disk of this node is at least room.Crowded
 	stage     room.Stage
-	dataBytes int64 // size of the state and the bundles when the stage became room.Full
+	own       room.Disk // without regard to other nodes
+	bundled   bool      // the node has bundles
+	excess    int64     // see room.Files.Excess
+	dataBytes int64     // size of the state and the bundles when the stage became room.Full
 }
 
-// Full reports whether this node has bundles, and less free disk space than its reserve. Any
-// goroutine may call it.
+// Full reports whether this node has less free disk space than its reserve. Any goroutine may
+// call it.
 func (s *Spiller) Full() bool { return s.reserve.full.Load() }
 
 // Scarce is like Full, for half of the reserve.
 func (s *Spiller) Scarce() bool { return s.reserve.scarce.Load() }
 
-// Reserve returns the size of the reserve, 0 without bundles. Any goroutine may call it.
+// Reserve returns the size of the reserve, 0 if none is kept. Any goroutine may call it.
 func (s *Spiller) Reserve() int64 { return s.reserve.bytes.Load() }
 
 // roomToRewrite reports whether the disk has room for a rewrite. Rewrites may use a part of the
@@ -54,24 +57,27 @@ func (s *Spiller) snapshotBytes() (n int64) {
 	return n
 }
 
-// reserveBytes returns the reserve in force, and the default one.
-func (s *Spiller) reserveBytes(free int64) (wanted, auto int64) {
-	snapshots := s.snapshotBytes()
-	auto = room.DefaultReserve(free+s.store.Stats().FileBytes+s.host.Shards()[0].LogBytes()+snapshots, snapshots)
+// withSetting applies stream-disk-reserve to a budget.
+func (s *Spiller) withSetting(d room.Disk) room.Disk {
 	if n := s.options.Settings.StreamDiskReserve(); n != settings.Auto {
-		return n, auto
+		d.Reserve = n
 	}
-	return auto, auto
+	return d
 }
 
 func (s *Spiller) atReserve(sh *shard.Shard) bool { return s.Full() || s.host.PeersLackRoom(sh) }
 
-// WantedBytes returns how many bytes of bundles should go, so that the reserve refuses no write.
-func (s *Spiller) WantedBytes() int64 {
-	if room.Finished.OnDisk(s.reserve.stage) == room.Runs {
-		return 0
+// WantedBytes returns how many bytes of finished entries should go, so that the reserve refuses no
+// write: from bundles, and from the snapshots.
+func (s *Spiller) WantedBytes() (bundled, resident int64) {
+	switch r := &s.reserve; {
+	case room.Finished.OnDisk(r.stage) == room.Runs:
+		return 0, 0
+	case r.bundled:
+		return max(s.Reserve(), s.store.Stats().FileBytes/16), 0
+	default:
+		return 0, max(r.excess-r.own.Margin/3, 0) // the finding comes first
 	}
-	return max(s.Reserve(), s.store.Stats().FileBytes/16)
 }
 
 // Stage returns the stage of this node's disk, or of those that a shard needs for its majority.
@@ -79,14 +85,27 @@ func (s *Spiller) Stage() room.Stage { return s.reserve.stage }
 
 // checkReserve compares the free disk space with the reserve.
 func (s *Spiller) checkReserve(hasBundles bool) {
-	free, known := s.freeSpace()
-	wanted, auto := s.reserveBytes(free)
-	if hasBundles {
-		s.reserve.bytes.Store(wanted)
+	files, known := s.measureFiles()
+	disk := s.withSetting(files.Disk())
+	if !hasBundles {
+		disk.Reserve = min(disk.Reserve, disk.DefaultReserve) // a larger setting is meant for bundles
+	}
+	percentage, _ := s.options.Settings.AutoRewrite()
+	logged := s.host.Shards()[0].Logged()
+	disk.Guarded = known && (hasBundles || s.options.Replicated || logged && percentage != 0 && files.WorthGuarding())
+	s.reserve.bundled = hasBundles
+	if disk.Guarded {
+		s.reserve.bytes.Store(disk.Reserve)
+		s.reserve.excess = files.Excess()
 	} else {
 		s.reserve.bytes.Store(0)
+		s.reserve.excess = 0
 	}
-	disk := room.Disk{Guarded: hasBundles && known, Free: free, Reserve: wanted, DefaultReserve: auto}
+	if s.options.Tight != nil {
+		s.options.Tight(room.OldLog.OnDisk(disk.Stage()) == room.Stops)
+	}
+	s.reserve.own = disk
+	free, wanted := disk.Free, disk.Reserve
 	full := disk.Below(wanted)
 	s.reserve.near = disk.Stage() >= room.Crowded
 	s.reserve.scarce.Store(disk.Below(wanted / 2))

@@ -40,6 +40,7 @@ type Host interface {
 type Saver interface {
 	Running() <-chan struct{}
 	Schedule()
+	StartEarly() bool
 	Status() session.LogStatus
 }
 
@@ -54,6 +55,8 @@ type Options struct {
 	Sooner      func()                       // tells the host that Next has changed
 	MemoryLimit func() int64                 // returns the bytes that the process may use, 0 if unknown
 	FreeSpace   func() (free int64, ok bool) // of the data directory; nil: unknown
+	Tight       func(bool)                   // is told whether room.OldLog has to go; may be nil
+	Replicated  bool                         // the server is a node of a cluster
 }
 
 // Spiller makes, rewrites and deletes the bundles of a server.
@@ -75,6 +78,7 @@ type Spiller struct {
 	sweeps   sweeps
 	images   images
 	reserve  reserve
+	turnover turnover
 	damaged  int64 // damaged bundles at the last Review
 	replay   replayCost
 	scrub    *scrub // nil: none is under way
@@ -120,11 +124,11 @@ func (s *Spiller) Review() {
 	s.store.SetForget(s.rules.eager)
 	s.scan.wanted = some
 	s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.scan.walks != nil || s.scrub != nil
+	s.checkReserve(some)
 	if !s.active && !was {
 		return
 	}
 	s.divideMemory(some)
-	s.checkReserve(some)
 	s.noticeDamage(stats.Damaged)
 	s.boundReplay(stats.Reads)
 	s.weigh()
@@ -217,11 +221,11 @@ func (s *Spiller) Status() session.DiskStatus {
 	}
 	n := s.store.Stats()
 	free, _ := s.freeSpace()
-	reserve, _ := s.reserveBytes(free)
+	files, _ := s.measureFiles()
 	entries, _ := s.entryBytes()
 	return session.DiskStatus{
 		Bundles: n.Bundles, FileBytes: n.FileBytes, ReclaimableBytes: min(s.sweeps.reclaimable, n.FileBytes),
-		FreeBytes: free, ReserveBytes: reserve, Full: s.Full(),
+		FreeBytes: free, ReserveBytes: s.withSetting(files.Disk()).Reserve, Full: s.Full(), ExcessBytes: s.reserve.excess,
 		Reads: n.Reads, Damaged: n.Damaged, Healed: n.Healed, Stalls: n.Stalls, WriteErrors: n.WriteErrors,
 		StreamMemory: s.budget.memory, EntryBytes: entries, CachedBytes: n.CachedBytes, PendingBytes: n.PendingBytes,
 		RefusedMS: s.budget.refusedMS, LackedRoomMS: s.lackedRoomMS(),

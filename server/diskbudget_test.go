@@ -1,0 +1,43 @@
+package server_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/streamd/streamd/aof/crashfs"
+)
+
+// onFillingDisk returns a server without bundles whose next snapshot barely fits its disk.
+func onFillingDisk(t *testing.T) *diskServer {
+	d := onDisk(t, crashfs.New(), "auto-aof-rewrite-min-size 1gb")
+	d.fs.SetSpace(1 << 30)
+	d.do("XGROUP CREATE s g 0 MKSTREAM")
+	d.fill("s", 1, 17<<20/len(entryText))
+	d.do("SAVE")
+	d.until("the reserve refuses writes", func() bool {
+		d.fs.SetSpace(1 << 30)
+		free, _ := d.fs.FreeSpace()
+		d.fs.SetSpace(1<<30 - free + 19<<20)
+		d.pass(1)
+		return !d.takesWrites()
+	})
+	return d
+}
+
+func TestReserveWithoutBundles(t *testing.T) {
+	d := onFillingDisk(t)
+	d.refuses("XADD s * f v", "stream-disk-reserve")
+	if checks := d.do("INFO checks"); !strings.Contains(checks, "stream-disk-reserve") {
+		t.Errorf("no finding: %s", checks)
+	}
+	d.do("XREADGROUP GROUP g c COUNT 1 STREAMS s >", "XACK s g 1-0", "XTRIM s MAXLEN 1")
+	d.until("writes are taken again", d.takesWrites)
+}
+
+func TestFinishedEntriesMakeRoomForSnapshots(t *testing.T) {
+	d := onFillingDisk(t)
+	d.do("CONFIG SET stream-disk-reserve 0", "XCFGSET s KEEP 1d", "XREADGROUP GROUP g c NOACK STREAMS s >")
+	length := d.do("XLEN s")
+	d.do("CONFIG SET stream-disk-reserve auto")
+	d.until("finished entries make room", func() bool { return d.do("XLEN s") != length && d.takesWrites() })
+}

@@ -1,0 +1,70 @@
+package spill
+
+import (
+	"time"
+
+	"github.com/streamd/streamd/server/internal/room"
+)
+
+// turnover follows the log and the state from one snapshot to the next.
+type turnover struct {
+	saving     <-chan struct{} // the snapshot that ran at the last check; nil: none
+	idleUsable int64           // room.Files.Usable at the last check without one
+
+	logBytes  int64 // at the last check
+	logged    int64 // growth of the log since the last snapshot began
+	peakState int64 // largest size of the state since then
+
+	retryAt time.Duration // uptime from which a log that stays long causes another snapshot
+	backoff time.Duration
+}
+
+// measureFiles reports false if the free space is unknown. A snapshot that is being written counts
+// as free space, because the reserve is there for it.
+func (s *Spiller) measureFiles() (f room.Files, known bool) {
+	f.Free, known = s.freeSpace()
+	f.Log = s.host.Shards()[0].LogBytes()
+	f.Bundles = s.store.Stats().FileBytes
+	for _, sh := range s.host.Shards() {
+		f.AddShard(sh.SnapshotBytes(), sh.Machine.SizeBytes())
+	}
+	if s.options.Saver.Running() == nil {
+		s.turnover.idleUsable = f.Usable()
+	}
+	f.Free += min(max(s.turnover.idleUsable-f.Usable(), 0), f.Disk().Snapshot)
+	return f, known
+}
+
+// SaveEarly begins a snapshot if the disk cannot wait for the next automatic one. The host calls it
+// after Review, between commands.
+func (s *Spiller) SaveEarly() {
+	disk, first := s.reserve.own, s.host.Shards()[0]
+	if !disk.Guarded || !first.Logged() {
+		return
+	}
+	logBytes := first.LogBytes()
+	t, saver, state := &s.turnover, s.options.Saver, s.host.StateBytes()
+	running := saver.Running()
+	if running != nil && running != t.saving {
+		t.logged = 0
+		t.peakState = 0
+	}
+	t.saving = running
+	t.logged += max(logBytes-t.logBytes, 0)
+	t.logBytes = logBytes
+	t.peakState = max(t.peakState, state)
+	due := disk.SnapshotDue(min(t.logged, logBytes) + t.peakState - state)
+	// The log stays long if the last snapshot failed, or began before a restarted node had applied it.
+	again := disk.SnapshotDue(logBytes/2) && s.host.Age() >= t.retryAt
+	if !due && !again || !saver.StartEarly() {
+		return
+	}
+	t.saving = saver.Running()
+	t.logged = 0
+	t.peakState = state
+	if due {
+		t.backoff = 0
+	}
+	t.backoff = min(2*t.backoff+time.Second, time.Minute)
+	t.retryAt = s.host.Age() + t.backoff
+}
