@@ -155,7 +155,7 @@ func TestLeaderGivesUpTransferForItsDisk(t *testing.T) {
 	before := line.Bytes()
 	trio.Nodes[2].Restart()
 	kit.Until(t, "the transfer runs", func() bool { return line.Bytes() > before+1<<20 })
-	write(900)
+	write(1000)
 	kit.Until(t, "a finding says why", func() bool { return hasFinding(c, "cannot catch up") })
 	line.Set(slowlink.Shape{})
 	trio.Same()
