@@ -45,16 +45,18 @@ func roomForResult(ex *Executor, c *call, op *machine.Op, shards ...*shard.Shard
 	if c.s.Task.Prepares() && ex.tasks.bySession[c.s].prepared.draft != nil {
 		return nil // it exists already
 	}
+	request := need.Request{Op: op, NowMS: ex.nowMS, Whole: ex.whole(c), Undoable: c.s.Scripted}
 	var size int64
 	for _, sh := range shards {
-		size += need.Request{Machine: sh.Machine, Op: op, NowMS: ex.nowMS, Whole: ex.whole(c)}.Bytes()
+		request.Machine = sh.Machine
+		size += request.Bytes()
 	}
 	if size < room.MinAskedBytes && !dumpsBundles(c, op) {
 		return nil
 	}
 	fits, soon := ex.memory.Fits(size)
 	switch {
-	case fits, !soon && need.Frees(op.Kind):
+	case fits, !soon && request.Frees():
 		c.resultBytes = size
 		return nil
 	case soon && !ex.whole(c):

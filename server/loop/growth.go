@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"github.com/streamd/streamd/pages"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/internal/memwatch"
 )
@@ -32,7 +33,8 @@ func (c *conn) growLater() bool {
 		c.tooLarge = true
 		return false
 	}
-	if c.l.executor.Memory().Reserve(size) {
+	reserved := c.l.executor.Memory().ReserveBuffer(size)
+	if reserved {
 		c.largeBytes += size
 	} else if c.parser.Partial() {
 		return false
@@ -41,7 +43,10 @@ func (c *conn) growLater() bool {
 	c.l.growing = append(c.l.growing, c)
 	c.rearm()
 	c.l.growers.Go(func() {
-		grown := memwatch.Grow(rest, size)
+		grown := pages.Grow(rest, size)
+		if reserved {
+			memwatch.Made(size)
+		}
 		c.grown.Store(&grown)
 		c.l.Wake()
 	})

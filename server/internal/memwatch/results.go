@@ -6,15 +6,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/streamd/streamd/pages"
 	"github.com/streamd/streamd/server/internal/room"
 )
 
 // results tracks the large results that commands compute. A result is reserved only while it is
 // built. Afterwards it is a value, a reply or garbage, and the next Fits measures it.
 type results struct {
-	building     int64     // reserved bytes
-	collectAfter time.Time // Fits forces no collection before
+	building     atomic.Int64 // reserved bytes
+	collectAfter time.Time    // Fits forces no collection before
 }
 
 // Fits reports whether a command may allocate size bytes now. It collects garbage if that is in the
@@ -26,10 +25,10 @@ func (w *Watch) Fits(size int64) (fits, soon bool) {
 	r, limit := &w.results, w.options.Limit()
 	switch {
 	case !room.ResultFits(limit, w.Used(), size):
-		return false, r.building > 0
-	case room.ResultFits(limit, inUse()+r.building+growingBytes.Load(), size):
+		return false, r.building.Load() > 0
+	case room.ResultFits(limit, inUse()+r.building.Load()+growingBytes.Load(), size):
 		return true, false
-	case r.building > 0:
+	case r.building.Load() > 0:
 		return false, true
 	case time.Now().Before(r.collectAfter):
 		return false, false
@@ -45,29 +44,43 @@ func (w *Watch) Fits(size int64) (fits, soon bool) {
 
 // Build reserves bytes that Fits has granted, for a result that is built while other commands run.
 func (w *Watch) Build(size int64) (release func()) {
-	w.results.building += size
+	w.results.building.Add(size)
 	w.reservations.bytes.Add(size)
 	return func() {
-		w.results.building -= size
+		w.results.building.Add(-size)
 		w.reservations.bytes.Add(-size)
 	}
 }
 
-// growingBytes is the size of the buffers that Grow is making. The heap is one per process.
+// growingBytes is the size of the buffers that are granted, but not yet made. The heap is one per
+// process.
 var growingBytes atomic.Int64
 
-// Grow is pages.Grow for reserved bytes. It collects garbage first if that is in the way, such as the
-// buffers of earlier requests. Any goroutine may call it.
-func Grow(b []byte, size int) []byte {
-	growing := growingBytes.Add(int64(size))
-	defer growingBytes.Add(-int64(size))
-	limit := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
-	metrics.Read(limit)
-	if inUse()+growing > int64(limit[0].Value.Uint64()) {
-		runtime.GC()
+// ReserveBuffer is Reserve for a buffer that the caller makes next, and then reports with Made. It
+// also measures the process, because requests can fill it between two ticks. Any goroutine may call
+// it.
+func (w *Watch) ReserveBuffer(size int) bool {
+	if !w.Reserve(size) {
+		return false
 	}
-	return pages.Grow(b, size)
+	growingBytes.Add(int64(size))
+	fits := func() bool {
+		return w.options.SharedHeap || room.ResultFits(w.options.Limit(), inUse(), w.results.building.Load()+growingBytes.Load())
+	}
+	if fits() {
+		return true
+	}
+	runtime.GC() // the buffers of earlier requests may be in the way
+	if fits() {
+		return true
+	}
+	Made(size)
+	w.Release(size)
+	return false
 }
+
+// Made reports that a buffer of ReserveBuffer exists, so that measurements include it.
+func Made(size int) { growingBytes.Add(-int64(size)) }
 
 // inUse returns the bytes that the runtime can neither reuse nor return to the system.
 func inUse() int64 {

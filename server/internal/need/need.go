@@ -5,6 +5,8 @@
 package need
 
 import (
+	"cmp"
+
 	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
@@ -13,10 +15,11 @@ import (
 
 // Request is an op that is about to run.
 type Request struct {
-	Machine *machine.Machine
-	Op      *machine.Op
-	NowMS   int64
-	Whole   bool // it cannot be divided, as in a transaction
+	Machine  *machine.Machine
+	Op       *machine.Op
+	NowMS    int64
+	Undoable bool // it runs in a script, which keeps what it deletes
+	Whole    bool // it cannot be divided, as in a transaction
 }
 
 var estimates = [machine.NumKinds]func(Request) int64{
@@ -35,6 +38,7 @@ var estimates = [machine.NumKinds]func(Request) int64{
 	machine.BitField: bitField,
 	machine.BitOp:    bitOp,
 
+	machine.XRedrive: redrive,
 	machine.ListMove: listMove,
 	machine.HashScan: scanned,
 	machine.SScan:    scanned,
@@ -60,9 +64,11 @@ var estimates = [machine.NumKinds]func(Request) int64{
 	machine.ZRemRangeByLex:   removedRange,
 }
 
-// Frees reports whether ops of a kind only delete. They may have to wait, but are never refused.
-func Frees(k machine.Kind) bool {
-	return k == machine.ZRemRangeByRank || k == machine.ZRemRangeByScore || k == machine.ZRemRangeByLex
+// Frees reports whether the op leads to less data. It may have to wait, but is never refused.
+func (r Request) Frees() bool {
+	k := r.Op.Kind
+	return k == machine.XRedrive && !r.Undoable ||
+		k == machine.ZRemRangeByRank || k == machine.ZRemRangeByScore || k == machine.ZRemRangeByLex
 }
 
 // Grows reports whether ops of a kind have an estimate.
@@ -128,6 +134,20 @@ func restore(r Request) int64 {
 		return 2 * int64(len(payload))
 	}
 	return int64(len(payload))
+}
+
+// redrive counts the list of the letters, which a piece of the command sorts by their origins.
+func redrive(r Request) int64 {
+	const letterBytes, defaultCount = 128, 100_000
+	o := r.at(r.Op.Key)
+	if o == nil || o.Type() != machine.TypeStream || o.Stream.Len() == 0 {
+		return 0
+	}
+	n := min(cmp.Or(int64(len(r.Op.IDs)), max(r.Op.N[machine.RedriveCount], 0), defaultCount), o.Stream.Len())
+	if r.Undoable {
+		return n * (letterBytes + o.Stream.DataBytes()/o.Stream.Len())
+	}
+	return n * letterBytes
 }
 
 func keys(r Request) int64 {
