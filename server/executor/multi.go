@@ -71,7 +71,7 @@ func (ex *Executor) queue(c *call, cost int) {
 		s.Conn.Close("transaction larger than client-query-buffer-limit", true)
 		return
 	}
-	if cost >= stagedCommand && !ex.pressure.roomToQueue(cost) {
+	if cost >= stagedCommand && !ex.pressure.roomToCopy(cost) {
 		ex.reject(s, c.spec, memwatch.ErrProcessFull)
 		return
 	}

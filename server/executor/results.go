@@ -105,8 +105,8 @@ func (b *backPressure) reserveResult(c *call, kind machine.Kind) {
 	}
 }
 
-// roomToQueue reports whether a transaction can keep a copy of large arguments, and log them.
-func (b *backPressure) roomToQueue(cost int) bool {
+// roomToCopy reports whether a transaction or a script can copy large arguments, and log them.
+func (b *backPressure) roomToCopy(cost int) bool {
 	fits, _ := b.memory.Fits(2 * int64(cost))
 	return fits
 }

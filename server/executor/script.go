@@ -9,6 +9,7 @@ import (
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -146,6 +147,9 @@ func unquoteOOM(w *resp.Writer, replyAt int) {
 // prepareScript returns the script of a command and how many keys it names, or an error if it
 // cannot run.
 func (ex *Executor) prepareScript(c *call) (keys int, sc *script.Script, err error) {
+	if c.s.Input >= stagedCommand && !c.s.Multi && !ex.pressure.roomToCopy(c.s.Input) {
+		return 0, nil, memwatch.ErrProcessFull
+	}
 	if c.spec.CallsFunction {
 		return ex.prepareFunction(c)
 	}

@@ -224,7 +224,7 @@ func (c *conn) makeRoom() bool {
 	if cap(c.in) < readBytes {
 		grown = c.l.buffer()
 	} else {
-		grown = c.l.bufferFor(c.roomFor())
+		grown = c.largerBuffer()
 	}
 	grown = append(grown, c.in[c.start:]...)
 	c.l.release(c.in)

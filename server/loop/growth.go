@@ -25,6 +25,18 @@ func (c *conn) roomFor() int {
 	return 2 * cap(c.in)
 }
 
+// largerBuffer returns the successor of an input buffer below growAside. If memory is short, it has
+// only that size, so that growLater decides about the rest.
+func (c *conn) largerBuffer() []byte {
+	size, memory := c.roomFor(), c.l.executor.Memory()
+	if size <= growAside || !memory.ReserveBuffer(size) {
+		return c.l.bufferFor(min(size, max(growAside, cap(c.in)+readBytes)))
+	}
+	defer memwatch.Made(size)
+	c.largeBytes += size
+	return c.l.bufferFor(size)
+}
+
 // growLater starts a goroutine that enlarges the input buffer. Nothing is read meanwhile. It
 // returns false if the request is too large, or if the process has no memory for it.
 func (c *conn) growLater() bool {

@@ -61,7 +61,7 @@ func (s *server) moreMemory() string {
 	if s.Host.MostMemory() == s.Settings.MaxMemory() {
 		return "raise maxmemory with `CONFIG SET maxmemory SIZE`"
 	}
-	return "give the container or machine more memory"
+	return "give the container or machine more memory (a higher `maxmemory` does not help)"
 }
 
 // checkUsage names what fills the memory. Finished entries have their own check.

@@ -2,6 +2,7 @@ package memwatch
 
 import (
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
 	"time"
@@ -65,12 +66,14 @@ func (w *Watch) ReserveBuffer(size int) bool {
 	}
 	growingBytes.Add(int64(size))
 	fits := func() bool {
-		return w.options.SharedHeap || room.ResultFits(w.options.Limit(), inUse(), w.results.building.Load()+growingBytes.Load())
+		resident, _ := readResident() // free pages count, because they may be too scattered for the buffer
+		brink, _ := room.Brink(w.options.Limit())
+		return w.options.SharedHeap || resident+w.results.building.Load()+growingBytes.Load() <= brink
 	}
 	if fits() {
 		return true
 	}
-	runtime.GC() // the buffers of earlier requests may be in the way
+	debug.FreeOSMemory() // the buffers of earlier requests may be in the way
 	if fits() {
 		return true
 	}
