@@ -87,7 +87,7 @@ func (ex *Executor) queue(c *call, cost int) {
 // discard ends a transaction without running it.
 func (ex *Executor) discard(s *session.Session) {
 	s.Multi, s.MultiDirty = false, false
-	ex.memory.Dropped(s.QueueBytes)
+	ex.memory.Released(s.QueueBytes)
 	s.Queue, s.QueueRoom, s.QueueBytes, s.QueueFlags = nil, nil, 0, 0
 	ex.node.Watches.Clear(s)
 	s.WatchDirty, s.Upstream.Watches = false, false

@@ -60,7 +60,7 @@ func (s *shedding) review() {
 		s.early.add(streams.TakeEarlyDeletions(sh.Machine))
 	}
 	s.early.log(s.timed.clock.uptime)
-	wanted, resident := s.spill.WantedBytes()
+	wanted, resident := s.spill.ExcessFinished()
 	s.snapshotBytes = resident
 	uptime := s.timed.clock.uptime
 	if wanted == 0 {

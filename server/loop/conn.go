@@ -409,7 +409,7 @@ func (c *conn) afterExecute() {
 		if cap(c.in) > widestBuffer { // what is kept for the next command must not keep all of this
 			c.l.room = resp.Room{}
 			c.l.executor.LetGo()
-			c.l.executor.Memory().Dropped(cap(c.in))
+			c.l.executor.Memory().Released(cap(c.in))
 		}
 		c.l.release(c.in)
 		c.in, c.start = nil, 0
@@ -480,7 +480,7 @@ func (c *conn) shut() {
 	c.account()
 	c.s.W.Rewind(0)
 	c.s.DropShared()
-	c.l.executor.Memory().Dropped(c.s.Memory())
+	c.l.executor.Memory().Released(c.s.Memory())
 	c.l.executor.Drop(c.s)
 	c.l.conns.remove(c)
 	c.tls.close(c.l, c.fd)

@@ -21,8 +21,8 @@ type heapWatch struct {
 	last       memorySum
 }
 
-// Dropped counts bytes of client buffers that are no longer needed.
-func (w *Watch) Dropped(bytes int) { w.heap.released += int64(bytes) }
+// Released counts bytes of client buffers that are no longer needed.
+func (w *Watch) Released(bytes int) { w.heap.released += int64(bytes) }
 
 // Tick measures the heap, and runs the garbage collector once the heap has grown beyond maxmemory
 // by an eighth. Go by itself would wait until the heap is twice as large as after the last run.

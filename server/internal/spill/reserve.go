@@ -67,9 +67,9 @@ func (s *Spiller) withSetting(d room.Disk) room.Disk {
 
 func (s *Spiller) atReserve(sh *shard.Shard) bool { return s.Full() || s.host.PeersLackRoom(sh) }
 
-// WantedBytes returns how many bytes of finished entries should go, so that the reserve refuses no
+// ExcessFinished returns how many bytes of finished entries should go, so that the reserve refuses no
 // write: from bundles, and from the snapshots.
-func (s *Spiller) WantedBytes() (bundled, resident int64) {
+func (s *Spiller) ExcessFinished() (bundled, resident int64) {
 	switch r := &s.reserve; {
 	case room.Finished.OnDisk(r.stage) == room.Runs:
 		return 0, 0
