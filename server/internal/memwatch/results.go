@@ -66,9 +66,11 @@ func (w *Watch) ReserveBuffer(size int) bool {
 	}
 	growingBytes.Add(int64(size))
 	fits := func() bool {
-		resident, _ := readResident() // free pages count, because they may be too scattered for the buffer
+		// Free pages count, because they may be too scattered for the buffer. Garbage within the
+		// collector's own limit is no reason to collect.
+		resident, collectorLimit := readResident()
 		brink, _ := room.Brink(w.options.Limit())
-		return w.options.SharedHeap || resident+w.results.building.Load()+growingBytes.Load() <= brink
+		return w.options.SharedHeap || resident+w.results.building.Load()+growingBytes.Load() <= max(brink, collectorLimit)
 	}
 	if fits() {
 		return true
