@@ -249,8 +249,8 @@ func (s *session) pad(ctx context.Context) {
 	}
 }
 
-// filling fills the disks of nodes while the log grows: the node says why it ends, the others go on, and it comes back with what it has,
-// or as new.
+// filling fills the disks of nodes while the log grows: the node falls behind or says why it ends,
+// the others go on, and it comes back with what it has, or as new.
 func filling(s *session) error {
 	members := len(s.up())
 	ctx, stop := context.WithCancel(s.ending)
@@ -281,10 +281,9 @@ func (s *session) fillUp(n *node, asNew bool, members int) error {
 	if err := n.disk.fill(); err != nil {
 		return err
 	}
-	if !n.ended(30 * time.Second) {
-		return fmt.Errorf("%s goes on with a full disk", n.name)
-	}
-	if err := n.lastWords("no space left on device"); err != nil {
+	if !n.ended(15 * time.Second) {
+		n.kill() // it has fallen behind instead, and must come back from that state too
+	} else if err := n.lastWords("no space left on device"); err != nil {
 		return err
 	}
 	if asNew {
