@@ -128,6 +128,7 @@ func moveRows() []Spec {
 	rows := []Spec{
 		{
 			Name:    "lmove",
+			Work:    room.Moves,
 			Arity:   5,
 			Since:   "6.2.0",
 			Args:    ends,
@@ -136,6 +137,7 @@ func moveRows() []Spec {
 		},
 		{
 			Name:    "rpoplpush",
+			Work:    room.Moves,
 			Arity:   3,
 			Since:   "1.2.0",
 			Args:    "source destination",
@@ -144,6 +146,7 @@ func moveRows() []Spec {
 		},
 		{
 			Name:       "lmovem",
+			Work:       room.Moves,
 			Arity:      -5,
 			Since:      "8.10.0",
 			Args:       ends + many,
@@ -153,6 +156,7 @@ func moveRows() []Spec {
 		},
 		{
 			Name:    "blmove",
+			Work:    room.Moves,
 			Arity:   6,
 			Flags:   Blocking,
 			Since:   "6.2.0",
@@ -162,6 +166,7 @@ func moveRows() []Spec {
 		},
 		{
 			Name:    "brpoplpush",
+			Work:    room.Moves,
 			Arity:   4,
 			Flags:   Blocking,
 			Since:   "2.2.0",
@@ -171,6 +176,7 @@ func moveRows() []Spec {
 		},
 		{
 			Name:       "blmovem",
+			Work:       room.Moves,
 			Arity:      -6,
 			Flags:      Blocking,
 			Since:      "8.10.0",

@@ -11,6 +11,7 @@ const (
 	Redrives               // dead letters go back to their groups
 	Results                // a worker replaces a message by its result
 	Starts                 // a worker creates its group or its consumer
+	Moves                  // a worker moves elements to another list
 	Deliveries             // entries become pending
 	Changes                // other writes, which add little or nothing
 	Acks                   // acknowledgements; a transaction with one counts as Results on disk
@@ -43,6 +44,7 @@ var rules = [...]struct{ memoryBounds, memoryStops, diskStops Stage }{
 	Redrives:   {Full, never, Full},
 	Results:    {Full, never, Overfull},
 	Starts:     {Full, never, Critical},
+	Moves:      {never, Full, Critical},
 	Deliveries: {Critical, never, Critical},
 	Changes:    {never, never, Critical},
 	Acks:       {never, never, never},
