@@ -67,7 +67,7 @@ func askQueues(t *testing.T, m *Machine, db int, nowMS int64, pattern string, co
 		text := func(i int) string { return string(v.Elems[2*i+1].Text) }
 		number := func(i int) int64 { n, _ := v.Elems[2*i+1].Int(); return n }
 		row := queueRow{text: v.String(), key: text(0), group: text(1), trouble: int64(slices.Index(troubles, text(9))), delayed: number(5)}
-		if len(v.Elems) > 28 { // a warning ranks like the least trouble
+		if string(v.Elems[24].Text) == "warning" { // a warning ranks like the least trouble
 			row.trouble = max(row.trouble, 1)
 		}
 		if !v.Elems[3].IsNull() {
