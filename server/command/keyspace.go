@@ -21,10 +21,12 @@ func keyspaceRows() []Spec {
 	perKey := "O(N) for N keys"
 	sum := []string{multiShard, "response_policy:agg_sum"}
 	rows := []Spec{
-		{Name: "del", Arity: -2, Flags: Write, Traits: Remedy, Work: room.Deletions, Since: "1.0.0", Keys: keysFrom(1, 1, KeyRM|KeyDelete), Tips: sum,
+		{Name: "del", Arity: -2, Flags: Write, Traits: Remedy, Work: room.Deletions,
+			Since: "1.0.0", Keys: keysFrom(1, 1, KeyRM|KeyDelete), Tips: sum,
 			Args: "key [key ...]", Summary: "Deletes keys, and answers how many there were.",
 			Complexity: "O(N) for N keys", Parse: parseKeys(machine.Del)},
-		{Name: "unlink", Arity: -2, Flags: Write | Fast, Traits: Remedy, Work: room.Deletions, Since: "4.0.0", Keys: keysFrom(1, 1, KeyRM|KeyDelete), Tips: sum,
+		{Name: "unlink", Arity: -2, Flags: Write | Fast, Traits: Remedy, Work: room.Deletions,
+			Since: "4.0.0", Keys: keysFrom(1, 1, KeyRM|KeyDelete), Tips: sum,
 			Args: "key [key ...]", Summary: "Does what DEL does.",
 			Complexity: "O(N) for N keys", Parse: parseKeys(machine.Del)},
 		{Name: "exists", Arity: -2, Flags: ReadOnly | Fast, Traits: Remedy, Since: "1.0.0", Keys: keysFrom(1, 1, KeyRO), Tips: sum,
@@ -96,10 +98,12 @@ func keyspaceRows() []Spec {
 func flushRows() []Spec {
 	all := []string{"request_policy:all_shards", "response_policy:all_succeeded"}
 	return []Spec{
-		{Name: "flushdb", Arity: -1, Flags: Write, Work: room.Deletions, Cats: CatDangerous, Group: "server", Since: "1.0.0", Tips: all,
+		{Name: "flushdb", Arity: -1, Flags: Write, Work: room.Deletions, Cats: CatDangerous, Group: "server",
+			Since: "1.0.0", Tips: all,
 			Args: "[ASYNC | SYNC]", Summary: "Empties this database.",
 			Complexity: "O(N) for N keys", Parse: flushParser(machine.FlushDB)},
-		{Name: "flushall", Arity: -1, Flags: Write, Work: room.Deletions, Cats: CatDangerous, Group: "server", Since: "1.0.0", Tips: all,
+		{Name: "flushall", Arity: -1, Flags: Write, Work: room.Deletions, Cats: CatDangerous, Group: "server",
+			Since: "1.0.0", Tips: all,
 			Args: "[ASYNC | SYNC]", Summary: "Empties all databases.",
 			Complexity: "O(N) for N keys", Parse: flushParser(machine.FlushAll)},
 		{Name: "swapdb", Arity: 3, Flags: Write | Fast, Cats: CatDangerous, Group: "server", Since: "4.0.0",

@@ -255,7 +255,9 @@ func (c *conn) execute() {
 	turn, bytes := c.l.executor.BeginTurn(), 0
 	c.backlog, c.unread = false, false
 	for ahead := 1; !c.parked && !c.s.CloseAfter; ahead-- {
-		if begins := len(c.s.W.Gaps) > 0; begins || c.goesOn() && c.mustRead() || c.unasked > smallOutput && c.unasked > c.l.output.limit(maxUnasked) && c.mayWait() {
+		begins := len(c.s.W.Gaps) > 0
+		muchUnread := c.unasked > smallOutput && c.unasked > c.l.output.limit(maxUnasked)
+		if begins || c.goesOn() && c.mustRead() || muchUnread && c.mayWait() {
 			c.unread = true
 			if begins && !c.mustRead() {
 				c.look() // a reply that goes on is the last of its round
