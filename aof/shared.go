@@ -52,7 +52,8 @@ type Batch struct {
 type batchFrame struct {
 	group uint16
 	term  uint64
-	size  int64 // header included
+	size  int64  // header included
+	text  []byte // the end of the frame, if it is not in Batch.buf
 }
 
 // Reset empties the batch.
@@ -60,6 +61,7 @@ func (b *Batch) Reset() {
 	if cap(b.buf) > maxKeptBatch {
 		b.buf = nil
 	}
+	clear(b.frames)
 	b.buf, b.frames = b.buf[:0], b.frames[:0]
 }
 
@@ -82,8 +84,32 @@ func (b *Batch) Add(group uint16, term uint64, parts ...[]byte) error {
 	for _, p := range parts {
 		b.buf = append(b.buf, p...)
 	}
-	b.frames = append(b.frames, batchFrame{group, term, int64(HeaderSize + size)})
+	b.frames = append(b.frames, batchFrame{group: group, term: term, size: int64(HeaderSize + size)})
 	return nil
+}
+
+// maxCopiedText is the size above which Borrow makes no copy.
+const maxCopiedText = 1 << 20
+
+// Borrow is Add for a record that ends with text. That text must not change before Reset.
+func (b *Batch) Borrow(group uint16, term uint64, head, middle, text []byte) error {
+	if len(text) <= maxCopiedText || len(head) == 0 || len(head)+len(middle)+len(text) > MaxPayload {
+		return b.Add(group, term, head, middle, text)
+	}
+	if err := b.Add(group, term, head, middle); err != nil {
+		return err
+	}
+	f := &b.frames[len(b.frames)-1]
+	f.size += int64(len(text))
+	f.text = text
+	return nil
+}
+
+func (b *Batch) sizeBytes() (n int64) {
+	for i := range b.frames {
+		n += b.frames[i].size
+	}
+	return n
 }
 
 // Places calls f with the place of each record, in order, once Append has written them.
@@ -96,8 +122,9 @@ func (b *Batch) Places(f func(Place)) {
 	}
 }
 
-// Append writes a batch, with a single write, into one segment. It returns the index of the last record, which Sync wants. An
-// error is final; of the batch a crash may leave the first few records.
+// Append writes a batch into one segment, with a single write unless it has borrowed texts. It
+// returns the index of the last record, which Sync wants. An error is final; of the batch a crash
+// may leave the first few records.
 func (s *Shared) Append(b *Batch) (index uint64, err error) {
 	s.appends.enter()
 	defer s.appends.leave()
@@ -110,25 +137,36 @@ func (s *Shared) Append(b *Batch) (index uint64, err error) {
 	if len(b.frames) == 0 {
 		return l.written.Load(), nil
 	}
-	if last := l.last(); last.tail+int64(len(b.buf)) > last.size {
+	if last := l.last(); last.tail+b.sizeBytes() > last.size {
 		if err := l.rotate(); err != nil {
 			return 0, err
 		}
 	}
 	last := l.last()
 	h := Header{Type: FrameGroup, Version: formatVersion, Index: l.written.Load(), Synced: l.synced.Load(), CRC: l.chain}
-	at := int64(0)
-	for _, f := range b.frames {
-		frame := b.buf[at : at+f.size]
+	b.place = Place{Segment: last.first, Offset: last.tail}
+	written, at := 0, 0 // in b.buf
+	for i, f := range b.frames {
+		frame := b.buf[at : at+int(f.size)-len(f.text)]
 		h.Length, h.Group, h.Term, h.Prev = uint32(f.size-HeaderSize), f.group, f.term, h.CRC
 		h.Index++
 		h.Sum = checksum(0, frame[HeaderSize:])
+		if f.text != nil {
+			h.Sum = checksum(h.Sum, f.text)
+		}
 		h.put(frame, last.seed)
-		at += f.size
-	}
-	b.place = Place{Segment: last.first, Offset: last.tail}
-	if err := l.write(last, b.buf); err != nil {
-		return 0, l.fail(err) // a node that cannot store what Raft counts on ends, and others go on
+		at += len(frame)
+		if f.text == nil && i < len(b.frames)-1 {
+			continue
+		}
+		err := l.write(last, b.buf[written:at])
+		if err == nil && f.text != nil {
+			err = l.write(last, f.text)
+		}
+		if err != nil {
+			return 0, l.fail(err) // a node that cannot store what Raft counts on ends, and others go on
+		}
+		written = at
 	}
 	l.chain = h.CRC
 	l.marked = max(l.marked, h.Synced)
@@ -165,7 +203,7 @@ func (s *Shared) Read(at Place, buf []byte) (h Header, payload []byte, err error
 		buf = make([]byte, at.Size)
 	}
 	buf = buf[:at.Size]
-	if n, err := f.ReadAt(buf, at.Offset); n < len(buf) {
+	if err := readInPieces(f, buf, at.Offset); err != nil {
 		if !l.holds(seg) {
 			return Header{}, nil, ErrDropped
 		}
@@ -188,6 +226,29 @@ func (s *Shared) Read(at Place, buf []byte) (h Header, payload []byte, err error
 		return Header{}, nil, ErrDropped // and used again
 	}
 	return Header{}, nil, &DamageError{File: seg.name, Offset: at.Offset, LastGood: seg.first - 1, Reason: reason}
+}
+
+// readInPieces fills buf. The kernel cannot reclaim the cache of a read that is under way, and a
+// container pays for it.
+func readInPieces(f File, buf []byte, offset int64) error {
+	for piece := range slices.Chunk(buf, 1<<20) {
+		if n, err := f.ReadAt(piece, offset); n < len(piece) {
+			return err
+		}
+		offset += int64(len(piece))
+	}
+	return nil
+}
+
+// ReadHeader returns the header of the frame at a place. If ok is false, Read tells why.
+func (s *Shared) ReadHeader(at Place) (h Header, ok bool) {
+	seg, f, err := s.log.reader(at.Segment)
+	var buf [HeaderSize]byte
+	if err != nil || readInPieces(f, buf[:], at.Offset) != nil {
+		return Header{}, false
+	}
+	h, ok = parseHeader(buf[:], seg.seed)
+	return h, ok && h.Type == FrameGroup && int64(h.Length) == at.Size-HeaderSize
 }
 
 // reader returns a segment and a file of it to read from, which stays open until the segment is dropped.

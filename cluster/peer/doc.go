@@ -29,7 +29,8 @@
 // There is no dedicated sending goroutine. A goroutine that has a frame writes the frame itself,
 // together with any frames that other goroutines have added meanwhile. Raft's goroutine for a
 // follower also syncs this node's log, once it has sent the entries. A reading goroutine never
-// waits for a group or a handler. It refuses a request for which there is no room.
+// waits for a group or a handler, unless a large entry lacks memory (largeentries.go). It refuses a
+// request for which there is no room.
 //
 //	Net.Serve, Net.watch          accept connections; enforce timeouts
 //	Net.lookAtFiles               with TLS: checks that the certificate's files can still be read

@@ -154,6 +154,7 @@ func (c *inConn) requests(r *wireReader) error {
 	keep := func(h wireHead) bool {
 		return h.kind == RPCAppendEntries && c.class == classBulk || h.kind >= FirstCall
 	}
+	r.beforeLarge = c.makeRoom
 	for {
 		if !r.buffered() {
 			c.mu.Lock()

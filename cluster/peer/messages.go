@@ -39,6 +39,9 @@ const (
 type wireWriter struct {
 	b    []byte
 	self string
+
+	borrows bool       // large entries go to texts instead of b
+	texts   []borrowed // in the order of their offsets
 }
 
 func (w *wireWriter) u8(v uint8)   { w.b = append(w.b, v) }
@@ -160,7 +163,11 @@ func (w *wireWriter) appendRequest(m *raft.AppendEntriesRequest) {
 		w.u32(uint32(e.AppendedAt.Nanosecond()))
 		w.u32(uint32(len(e.Data)))
 		w.u32(uint32(len(e.Extensions)))
-		w.b = append(w.b, e.Data...)
+		if w.borrows && len(e.Data) > keepBufferBytes {
+			w.texts = append(w.texts, borrowed{len(w.b), e.Data})
+		} else {
+			w.b = append(w.b, e.Data...)
+		}
 		w.b = append(w.b, e.Extensions...)
 	}
 }

@@ -137,5 +137,6 @@ func (n *Net) Links() (links map[string][]LinkView, again map[string]int64) {
 func (c *wireConn) look(to bool, class connClass) LinkView {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return LinkView{To: to, Class: class.String(), Since: c.since, Buffered: int64(cap(c.out) + cap(c.spare)), Queued: int64(len(c.out))}
+	queued := len(c.out) + borrowedBytes(c.texts)
+	return LinkView{To: to, Class: class.String(), Since: c.since, Buffered: int64(cap(c.out) + cap(c.spare)), Queued: int64(queued)}
 }

@@ -101,12 +101,16 @@ type wireReader struct {
 	limit   int // of a payload
 	kept    []byte
 	scratch [wireHeadBytes]byte
+
+	beforeLarge func(h wireHead, size int) // precedes a payload above wireStepBytes; may be nil
 }
 
 const (
 	wireBufferBytes = 32 << 10
 	// wireStepBytes is how much is allocated before as much has arrived: a length alone must not reserve memory.
 	wireStepBytes = 1 << 20
+	// wireGrowth is the factor of each further step.
+	wireGrowth = 8
 )
 
 func newWireReader(conn net.Conn, limit int) *wireReader {
@@ -140,6 +144,9 @@ func (w *wireReader) next(keep func(wireHead) bool) (wireHead, []byte, error) {
 	h.kind, h.answer = RPCKind(head[9]&^wireAnswer), head[9]&wireAnswer != 0
 	h.group = binary.LittleEndian.Uint16(head[10:])
 	h.request = binary.LittleEndian.Uint32(head[12:])
+	if size > wireStepBytes && w.beforeLarge != nil {
+		w.beforeLarge(h, int(size))
+	}
 	payload, err := w.payload(int(size), keep(h))
 	if err != nil {
 		return h, nil, err
@@ -175,7 +182,11 @@ func (w *wireReader) payload(size int, keep bool) ([]byte, error) {
 		if got == size {
 			return b, nil
 		}
-		grown := make([]byte, min(size, 2*len(b)))
+		next := size
+		for next > wireGrowth*len(b) { // so the last step leaves little garbage
+			next = (next + wireGrowth - 1) / wireGrowth
+		}
+		grown := make([]byte, next)
 		copy(grown, b)
 		b = grown
 	}

@@ -41,8 +41,9 @@ type wireConn struct {
 
 	mu         sync.Mutex // guards what follows, and outConn's fields
 	out, spare []byte
-	collected  int64 // bytes put so far
-	written    int64 // bytes of them that the connection has taken
+	texts      []borrowed // parts of the frames in out
+	collected  int64      // bytes put so far
+	written    int64      // bytes of them that the connection has taken
 	writing    bool
 	writeBegan time.Time // the last write
 	closed     error
@@ -58,10 +59,10 @@ func (c *wireConn) put(h wireHead, message any) error {
 		return c.closed
 	}
 	start := len(c.out)
-	if start > c.queue {
+	if start+borrowedBytes(c.texts) > c.queue {
 		return ErrQueueFull
 	}
-	w := wireWriter{b: beginFrame(c.out, h), self: c.self}
+	w := wireWriter{b: beginFrame(c.out, h), self: c.self, borrows: true}
 	switch m := message.(type) {
 	case error:
 		w.u8(answerRefused)
@@ -73,14 +74,20 @@ func (c *wireConn) put(h wireHead, message any) error {
 		}
 		w.encode(message)
 	}
-	if size := len(w.b) - start - wireHeadBytes; size > c.limit {
+	frameBytes := len(w.b) - start + borrowedBytes(w.texts)
+	if size := frameBytes - wireHeadBytes; size > c.limit {
 		return fmt.Errorf("%w: %s of %d bytes, %d allowed", errWireSize, h.kind, size, c.limit)
 	}
 	c.out = w.b
-	endFrame(c.out, start)
-	c.collected += int64(len(c.out) - start)
+	if w.texts == nil {
+		endFrame(c.out, start)
+	} else {
+		endBorrowingFrame(c.out, start, w.texts)
+		c.texts = append(c.texts, w.texts...)
+	}
+	c.collected += int64(frameBytes)
 	c.count.send(h)
-	if len(c.out) > lightBytes {
+	if len(c.out) > lightBytes || c.texts != nil {
 		c.heavy, c.heaviest = true, h.request
 	}
 	return nil
@@ -97,19 +104,11 @@ func (c *wireConn) flush() {
 	}
 	c.writing = true
 	for len(c.out) > 0 && c.closed == nil {
-		b := c.out
+		b, texts := c.out, c.texts
 		c.out, c.spare = c.spare[:0], nil
-		for rest := b; len(rest) > 0 && c.closed == nil; {
-			piece := rest[:min(len(rest), writePieceBytes)]
-			rest = rest[len(piece):]
-			c.writeBegan = time.Now()
-			c.mu.Unlock()
-			n, err := c.conn.Write(piece)
-			c.mu.Lock()
-			c.written += int64(n)
-			if err != nil {
-				c.endLocked(fmt.Errorf("%w: write: %w", ErrClosed, err))
-			}
+		c.texts = nil
+		for part := range interleave(b, 0, texts) {
+			c.write(part)
 		}
 		if cap(b) <= keepBufferBytes {
 			c.spare = b[:0]
@@ -117,6 +116,22 @@ func (c *wireConn) flush() {
 	}
 	c.writing = false
 	c.mu.Unlock()
+}
+
+// write passes bytes to the connection. The caller holds mu, which is released meanwhile.
+func (c *wireConn) write(rest []byte) {
+	for len(rest) > 0 && c.closed == nil {
+		piece := rest[:min(len(rest), writePieceBytes)]
+		rest = rest[len(piece):]
+		c.writeBegan = time.Now()
+		c.mu.Unlock()
+		n, err := c.conn.Write(piece)
+		c.mu.Lock()
+		c.written += int64(n)
+		if err != nil {
+			c.endLocked(fmt.Errorf("%w: write: %w", ErrClosed, err))
+		}
+	}
 }
 
 // send writes one frame on a connection that has a single writer.

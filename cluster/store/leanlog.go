@@ -11,6 +11,10 @@ import (
 // maxLeanBytes is the most data that a command of a lean log has. It bounds Raft's queue to 1 MiB.
 const maxLeanBytes = 512
 
+// largeEntryBytes is the size above which an entry is read only for its data, and after
+// NodeLog.BeforeLargeRead.
+const largeEntryBytes = 1 << 20
+
 // Lean returns a view of the log in which large commands have nil Data. The code that applies or
 // sends such an entry must read it again from g.
 //
@@ -29,6 +33,12 @@ func (l leanLog) GetLog(index uint64, out *raft.Log) error {
 	if out.Index != 0 { // the entry is in memory
 		dropLargeData(out)
 		return l.logs.fail.Err()
+	}
+	if at.Size > largeEntryBytes { // only commands are that large
+		if h, ok := l.logs.log.ReadHeader(at); ok && h.Group == l.id {
+			*out = raft.Log{Index: index, Term: h.Term, Type: raft.LogCommand}
+			return l.logs.fail.Err()
+		}
 	}
 	buf := frameBuffers.Get().(*[]byte)
 	defer frameBuffers.Put(buf)

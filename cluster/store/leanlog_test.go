@@ -46,3 +46,28 @@ func TestLeanLog(t *testing.T) {
 		wantLog(t, s.Group(1), entries...)
 	})
 }
+
+func TestLargeEntriesAreReadOnlyForTheirData(t *testing.T) {
+	entries := testEntries(1, 5, 3)
+	for _, l := range []*raft.Log{entries[1], entries[3]} {
+		l.Data = bytes.Repeat(l.Data, 2*largeEntryBytes/len(l.Data))
+	}
+	fs := crashfs.New()
+	s := mustOpenLog(t, fs)
+	if err := s.Group(1).StoreLogs(entries); err != nil {
+		t.Fatal(err)
+	}
+	written := s
+	inEveryLife(t, fs, s, func(t *testing.T, s *NodeLog) {
+		reads := 0
+		s.BeforeLargeRead = func(int64) { reads++ }
+		var l raft.Log
+		if err := s.Group(1).Lean().GetLog(4, &l); err != nil || l.Index != 4 || l.Term != 3 || l.Data != nil || reads > 0 {
+			t.Errorf("entry %d of term %d with %d bytes, after %d large reads: %v", l.Index, l.Term, len(l.Data), reads, err)
+		}
+		wantLog(t, s.Group(1), entries...)
+		if s != written && reads != 2 {
+			t.Errorf("%d large reads were announced", reads)
+		}
+	})
+}

@@ -134,6 +134,9 @@ func (g *GroupLog) read(index uint64, out *raft.Log, buf []byte) error {
 	if !ok || out.Index == index {
 		return notFoundUnless(ok)
 	}
+	if at.Size > largeEntryBytes && g.logs.BeforeLargeRead != nil {
+		g.logs.BeforeLargeRead(at.Size)
+	}
 	h, payload, err := g.logs.log.Read(at, buf)
 	var r record
 	if err == nil {
@@ -208,6 +211,7 @@ func (g *GroupLog) StoreLogs(logs []*raft.Log) error {
 		return err
 	}
 	position, err := g.write(logs)
+	g.batch.Reset() // it may refer to large entries
 	if err == nil && !g.leavesSync(logs, position) {
 		err = g.logs.log.Sync(position)
 	}
@@ -241,7 +245,7 @@ func (g *GroupLog) fill(logs []*raft.Log) error {
 			return fmt.Errorf("entry %d of group %d has no term", l.Index, g.id)
 		}
 		putRecordHeader(head[:], l)
-		if err := g.batch.Add(g.id, l.Term, head[:], l.Extensions, l.Data); err != nil {
+		if err := g.batch.Borrow(g.id, l.Term, head[:], l.Extensions, l.Data); err != nil {
 			return fmt.Errorf("entry %d of group %d: %w", l.Index, g.id, err)
 		}
 	}

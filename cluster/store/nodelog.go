@@ -18,6 +18,10 @@ var errLogClosed = errors.New("the log is closed")
 
 // NodeLog keeps the logs of all groups of a node in one set of files. One sync serves all groups that wait for one.
 type NodeLog struct {
+	// BeforeLargeRead is told the memory that reading an entry is about to take. It may be nil, and is
+	// set before the groups use the log.
+	BeforeLargeRead func(bytes int64)
+
 	log  *aof.Shared
 	fail Failure
 
