@@ -212,6 +212,7 @@ func (ln *Listener) welcome(fd int, sa unix.Sockaddr, path string, secure *tlsLa
 	if path == "" {
 		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
 		keepAlive(fd, l.settings.TCPKeepAlive())
+		limitUnsent(fd)
 		if isLoopback(sa) {
 			unpaced(fd)
 		}

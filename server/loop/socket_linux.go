@@ -64,6 +64,16 @@ func acknowledge(fd int) { _ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP
 // but on systems that use BBR by default each reply would wait for a timer.
 func unpaced(fd int) { _ = unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno") }
 
+// maxUnsentBytes bounds the output that waits in a socket for a client that does not read. The
+// kernel would take 4 MiB for each, and charge them to the container. Bytes in flight come on top,
+// so a long link keeps its speed.
+const maxUnsentBytes = 256 << 10
+
+// limitUnsent applies maxUnsentBytes to a TCP socket.
+func limitUnsent(fd int) {
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes)
+}
+
 // unacknowledged returns how many bytes of output the kernel still has.
 func unacknowledged(fd int) (int, error) { return unix.IoctlGetInt(fd, unix.TIOCOUTQ) }
 

@@ -61,6 +61,9 @@ func acknowledge(int) {}
 // unpaced does nothing. Only Linux applies TCP pacing to connections within the machine.
 func unpaced(int) {}
 
+// limitUnsent does nothing. These systems have small send buffers, and no containers to charge.
+func limitUnsent(int) {}
+
 // silence returns 0, as if the newest input had just come, because these systems do not report its
 // age.
 func silence(int) time.Duration { return 0 }
