@@ -7,7 +7,7 @@ import (
 	"github.com/streamd/streamd/aof/crashfs"
 )
 
-// onFillingDisk returns a server without bundles whose next snapshot barely fits its disk.
+// onFillingDisk returns a server without bundles whose disk has room only for workers.
 func onFillingDisk(t *testing.T) *diskServer {
 	d := onDisk(t, crashfs.New(), "auto-aof-rewrite-min-size 1gb")
 	d.fs.SetSpace(1 << 30)
@@ -15,13 +15,27 @@ func onFillingDisk(t *testing.T) *diskServer {
 	d.fill("s", 1, 17<<20/len(entryText))
 	d.do("SAVE")
 	d.until("the reserve refuses writes", func() bool {
-		d.fs.SetSpace(1 << 30)
-		free, _ := d.fs.FreeSpace()
-		d.fs.SetSpace(1<<30 - free + 19<<20)
-		d.pass(1)
+		d.leaveFree(1 << 20)
 		return !d.takesWrites()
 	})
 	return d
+}
+
+// leaveFree resizes the disk, and lets the server notice.
+func (d *diskServer) leaveFree(bytes int64) {
+	d.fs.SetSpace(1 << 30)
+	free, _ := d.fs.FreeSpace()
+	d.fs.SetSpace(1<<30 - free + bytes)
+	d.pass(1)
+}
+
+func TestBacklogMayOutgrowItsSnapshot(t *testing.T) {
+	d := onFillingDisk(t)
+	d.leaveFree(10 << 20)
+	d.until("writes are taken", d.takesWrites)
+	if checks := d.do("INFO checks"); !strings.Contains(checks, "disk space") {
+		t.Errorf("no finding: %s", checks)
+	}
 }
 
 func TestReserveWithoutBundles(t *testing.T) {
@@ -38,6 +52,7 @@ func TestFinishedEntriesMakeRoomForSnapshots(t *testing.T) {
 	d := onFillingDisk(t)
 	d.do("CONFIG SET stream-disk-reserve 0", "XCFGSET s KEEP 1d", "XREADGROUP GROUP g c NOACK STREAMS s >")
 	length := d.do("XLEN s")
+	d.leaveFree(10 << 20)
 	d.do("CONFIG SET stream-disk-reserve auto")
 	d.until("finished entries make room", func() bool { return d.do("XLEN s") != length && d.takesWrites() })
 }

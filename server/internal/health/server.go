@@ -78,7 +78,7 @@ func checkDisk(s *server, found report) {
 	case s.Disk != nil && room < min(s.env.DiskSizeBytes/10, ampleBytes):
 		found(fmt.Sprintf("%d MiB are left until %s", room>>20, limit), advice)
 	case s.disk.ExcessBytes > 0:
-		found("a snapshot takes over a third of the disk space, so stream-disk-reserve is near", advice)
+		found("a snapshot takes over a third of the disk space, so a later one may not fit", advice)
 	}
 	if t := s.Topology.Load(); t != nil {
 		for i := range t.Nodes {

@@ -57,6 +57,10 @@ type Disk struct {
 	Snapshot       int64 // the part of DefaultReserve for the next snapshots
 	Margin         int64 // the part for what is logged until they are complete
 
+	// Lenient is set for a single server without bundles. A snapshot that does not fit only leaves its
+	// log long, so a backlog may take that part of the reserve.
+	Lenient bool
+
 	// PeersFull reports whether a shard needs a node for its majority whose disk is Full.
 	PeersFull bool
 	// Grown is how much the data has grown since the stage became Full. It stands in for the free
@@ -67,13 +71,25 @@ type Disk struct {
 // Below reports whether less than so many bytes are free.
 func (d Disk) Below(bytes int64) bool { return d.Guarded && d.Free < bytes }
 
+// maxLenientFloor bounds the Floor of a Lenient disk.
+const maxLenientFloor = 1 << 30
+
+// Floor returns the free space below which additions are refused.
+func (d Disk) Floor() int64 {
+	if d.Lenient {
+		return min(d.Reserve, d.Margin/2, maxLenientFloor)
+	}
+	return d.Reserve
+}
+
 // Stage returns the stage of the disk. Only the log knows of Critical: it has then come to the end
 // of its last segment, and gets no room for another.
 func (d Disk) Stage() Stage {
-	full := d.Below(d.Reserve) || d.PeersFull
+	floor := d.Floor()
+	full := d.Below(floor) || d.PeersFull
 	switch {
-	case d.Below(min(d.Reserve, d.DefaultReserve) / 2), full && d.Grown > d.Reserve/2,
-		d.Reserve >= d.DefaultReserve && d.Below(d.Snapshot+d.Margin/4):
+	case d.Below(min(floor, d.DefaultReserve) / 2), full && d.Grown > floor/2,
+		floor >= d.DefaultReserve && d.Below(d.Snapshot+d.Margin/4):
 		return Overfull
 	case full:
 		return Full
@@ -88,6 +104,9 @@ func (d Disk) Stage() Stage {
 // SnapshotDue reports whether a snapshot should begin early to free space. changed is how many
 // bytes were logged or deleted since the last one began.
 func (d Disk) SnapshotDue(changed int64) bool {
+	if d.Lenient && d.Below(d.Snapshot) {
+		return false // it would take the room of workers until it fails
+	}
 	stage := d.Stage()
 	return OldLog.OnDisk(stage) == Stops && changed > d.Margin/2 || stage >= Full && changed > d.Margin/4
 }

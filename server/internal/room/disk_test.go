@@ -46,3 +46,12 @@ func TestDiskBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestLenientDiskTakesALargerBacklog(t *testing.T) {
+	for free, want := range map[int64]Stage{600: Crowded, 499: Tight, 50: Tight, 49: Full, 24: Overfull} {
+		d := Disk{Guarded: true, Lenient: true, Free: free, Snapshot: 400, Margin: 100, Reserve: 500, DefaultReserve: 500}
+		if got := d.Stage(); got != want || d.SnapshotDue(60) != (free == 499) {
+			t.Errorf("with %d free: %v, want %v; a snapshot is due: %v", free, got, want, d.SnapshotDue(60))
+		}
+	}
+}

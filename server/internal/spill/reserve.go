@@ -57,10 +57,15 @@ func (s *Spiller) snapshotBytes() (n int64) {
 	return n
 }
 
-// withSetting applies stream-disk-reserve to a budget.
-func (s *Spiller) withSetting(d room.Disk) room.Disk {
+// diskBudget returns the budget of these files with stream-disk-reserve.
+func (s *Spiller) diskBudget(files *room.Files, hasBundles bool) room.Disk {
+	d := files.Disk()
 	if n := s.options.Settings.StreamDiskReserve(); n != settings.Auto {
 		d.Reserve = n
+	}
+	if !hasBundles {
+		d.Reserve = min(d.Reserve, d.DefaultReserve) // a larger setting is meant for bundles
+		d.Lenient = !s.options.Replicated
 	}
 	return d
 }
@@ -86,16 +91,13 @@ func (s *Spiller) Stage() room.Stage { return s.reserve.stage }
 // checkReserve compares the free disk space with the reserve.
 func (s *Spiller) checkReserve(hasBundles bool) {
 	files, known := s.measureFiles()
-	disk := s.withSetting(files.Disk())
-	if !hasBundles {
-		disk.Reserve = min(disk.Reserve, disk.DefaultReserve) // a larger setting is meant for bundles
-	}
+	disk := s.diskBudget(&files, hasBundles)
 	percentage, _ := s.options.Settings.AutoRewrite()
 	logged := s.host.Shards()[0].Logged()
 	disk.Guarded = known && (hasBundles || s.options.Replicated || logged && percentage != 0 && files.WorthGuarding())
 	s.reserve.bundled = hasBundles
 	if disk.Guarded {
-		s.reserve.bytes.Store(disk.Reserve)
+		s.reserve.bytes.Store(disk.Floor())
 		s.reserve.excess = files.Excess()
 	} else {
 		s.reserve.bytes.Store(0)
@@ -105,7 +107,7 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 		s.options.Tight(room.OldLog.OnDisk(disk.Stage()) == room.Stops)
 	}
 	s.reserve.own = disk
-	free, wanted := disk.Free, disk.Reserve
+	free, wanted := disk.Free, disk.Floor()
 	full := disk.Below(wanted)
 	s.reserve.near = disk.Stage() >= room.Crowded
 	s.reserve.scarce.Store(disk.Below(wanted / 2))

@@ -223,9 +223,11 @@ func (s *Spiller) Status() session.DiskStatus {
 	free, _ := s.freeSpace()
 	files, _ := s.measureFiles()
 	entries, _ := s.entryBytes()
+	lenient := s.reserve.own.Guarded && s.reserve.own.Lenient
+	reserve := s.diskBudget(&files, !lenient).Floor()
 	return session.DiskStatus{
 		Bundles: n.Bundles, FileBytes: n.FileBytes, ReclaimableBytes: min(s.sweeps.reclaimable, n.FileBytes),
-		FreeBytes: free, ReserveBytes: s.withSetting(files.Disk()).Reserve, Full: s.Full(), ExcessBytes: s.reserve.excess,
+		FreeBytes: free, ReserveBytes: reserve, Full: s.Full(), ExcessBytes: s.reserve.excess,
 		Reads: n.Reads, Damaged: n.Damaged, Healed: n.Healed, Stalls: n.Stalls, WriteErrors: n.WriteErrors,
 		StreamMemory: s.budget.memory, EntryBytes: entries, CachedBytes: n.CachedBytes, PendingBytes: n.PendingBytes,
 		RefusedMS: s.budget.refusedMS, LackedRoomMS: s.lackedRoomMS(),

@@ -98,16 +98,16 @@ func hasFinding(c *kit.Client, text string) bool {
 func TestBacklogFillsDisk(t *testing.T) {
 	suite.VeryLong(t, "it fills file systems")
 	t.Run("server", func(t *testing.T) {
-		fillAndDrain(t, kit.StartStreamd(t, kit.Binary, "--dir", smallDisk(t, 400)))
+		fillAndDrain(t, 320, kit.StartStreamd(t, kit.Binary, "--dir", smallDisk(t, 400)))
 	})
 	t.Run("cluster", func(t *testing.T) {
 		c, _ := trioOnDisks(t, 400, 400, 400)
-		fillAndDrain(t, c.Nodes...)
+		fillAndDrain(t, 130, c.Nodes...)
 		c.Same()
 	})
 }
 
-func fillAndDrain(t *testing.T, nodes ...*kit.Process) {
+func fillAndDrain(t *testing.T, minMiB int, nodes ...*kit.Process) {
 	c := nodes[0].Client()
 	c.Want("+OK", "XGROUP", "CREATE", "jobs", "g", "0", "MKSTREAM")
 	added, warned := 0, 0
@@ -119,7 +119,7 @@ func fillAndDrain(t *testing.T, nodes ...*kit.Process) {
 		err = addMiB(c)
 	}
 	t.Logf("%d MiB were added, %d of them after a finding: %v", added, warned, err)
-	if !strings.Contains(err.Error(), "stream-disk-reserve") || added < 130 || warned < 20 {
+	if !strings.Contains(err.Error(), "stream-disk-reserve") || added < minMiB || warned < 20 {
 		t.Fatal("want a finding, and then the reserve")
 	}
 	for _, p := range nodes {
