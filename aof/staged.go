@@ -94,6 +94,18 @@ func (s *Staged) write(f SplitFrame) error {
 	return s.file.Sync()
 }
 
+// Fits reports whether AppendStaged can take the frame now. It cannot follow an empty segment.
+func (s *Staged) Fits() bool {
+	s.log.mu.Lock()
+	defer s.log.mu.Unlock()
+	return s.log.takesStaged()
+}
+
+// takesStaged is Staged.Fits for a caller that holds mu.
+func (l *Log) takesStaged() bool {
+	return len(l.owed.frames) == 0 && l.last().first != l.taken.Load()+1
+}
+
 // Drop removes the file of a staged frame that is not needed.
 func (s *Staged) Drop() {
 	_ = s.file.Close()
@@ -125,7 +137,7 @@ func (l *Log) AppendStaged(s *Staged, f SplitFrame) (index uint64, ok bool, err 
 		return 0, true, err
 	}
 	first := l.taken.Load() + 1
-	if len(l.owed.frames) > 0 || l.last().first == first || !s.matches(f) {
+	if !l.takesStaged() || !s.matches(f) {
 		s.Drop()
 		return 0, false, nil
 	}

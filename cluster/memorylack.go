@@ -16,6 +16,15 @@ import (
 
 func lacksMemory(lack *group.Lack) bool { return lack != nil && errors.Is(lack, journal.ErrNoMemory) }
 
+// MakeRoom frees the state if a leader's request does not fit beside it.
+func (f *throttledFollower) MakeRoom(bytes int) {
+	exhausted := f.shard.node.options.MemoryExhausted
+	if exhausted != nil && exhausted(int64(bytes)) {
+		f.Suspend(journal.ErrNoMemory)
+		exhausted(int64(bytes)) // collects that state
+	}
+}
+
 // awaitMemory returns when the replica no longer lacks memory, or is no longer needed.
 func (s *bundledShard) awaitMemory() {
 	n := s.node

@@ -74,6 +74,9 @@ type NodeOptions struct {
 
 	// Bundles is nil if the shards have no bundles.
 	Bundles *BundleOptions
+	// MemoryExhausted reports whether the process would be killed for so many more bytes, even after
+	// collecting its garbage. It may be nil.
+	MemoryExhausted func(bytes int64) bool
 	// Splits is nil if the shards cannot be split. It needs Bundles.
 	Splits *SplitOptions
 	// Purge is nil if the node cannot purge. It needs Bundles.
@@ -418,6 +421,9 @@ func (n *Node) openGroups() (err error) {
 	}, n.fatal)
 	if err != nil {
 		return err
+	}
+	if o.MemoryExhausted != nil {
+		n.logs.BeforeLargeRead = func(bytes int64) { o.MemoryExhausted(bytes) } // it collects garbage
 	}
 	if err := store.RemoveLeftovers(o.FS, o.Dir); err != nil {
 		return err

@@ -159,6 +159,7 @@ func (m *member) open(ctx context.Context) error {
 		Store: s.bundles, Named: machine.SnapshotBundles, Full: s.executor.DiskFull, Scarce: s.executor.DiskScarce,
 		Tight: s.diskTight.Load,
 	}
+	o.MemoryExhausted = s.executor.Memory().Exhausted
 	o.Purge = &s.directory
 	o.Splits = &cluster.SplitOptions{
 		Host: func(at int) journal.Host {

@@ -50,6 +50,20 @@ func (g *Group) suspendOn(err error) error {
 	return nil
 }
 
+// Suspend frees the state of a follower, and gives it a Lack with that cause.
+func (g *Group) Suspend(cause error) {
+	g.applied.mu.Lock()
+	defer g.applied.mu.Unlock()
+	if g.unloaded.Load() {
+		return
+	}
+	if err := g.unload(); err != nil {
+		g.fatal(err)
+	} else if g.unloaded.Load() {
+		g.lack.Store(&Lack{&journal.LackError{Cause: cause}, g.applied.index + 1})
+	}
+}
+
 // resume ends a Lack, because the state is complete again. The caller holds applied.mu.
 func (g *Group) resume() {
 	if g.lack.Swap(nil) != nil {

@@ -50,3 +50,26 @@ func TestReplicaWithoutMemoryStillCommits(t *testing.T) {
 		}
 	})
 }
+
+func TestSuspendedFollowerStillCommits(t *testing.T) {
+	nettest.Bubble(t, func(t *testing.T) {
+		r := newTrio(t)
+		defer r.close()
+		lead := r.leader()
+		leader, small := r.nodes[lead], r.nodes[(lead+1)%3]
+		leader.Put(t, "one")
+		r.same()
+		leader.Group.Suspend(journal.ErrNoMemory)
+		small.Group.Suspend(journal.ErrNoMemory)
+		r.cut((lead + 2) % 3)
+		leader.Put(t, "two")
+		if leader.Group.Lack() != nil || small.Group.Lack() == nil || len(small.Words()) > 0 {
+			t.Errorf("lacks %v and %v, the follower's state %v", leader.Group.Lack(), small.Group.Lack(), small.Words())
+		}
+		r.heal()
+		small.Group.Retry()
+		if got := r.same(); !slices.Equal(got, []string{"one", "two"}) {
+			t.Errorf("the state is %v", got)
+		}
+	})
+}

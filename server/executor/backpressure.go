@@ -62,7 +62,8 @@ func (b *backPressure) awaitsMemory(c *call) bool {
 		return false
 	}
 	moves := b.spill.Active() && b.spill.MakeRoom()
-	if !moves && !b.memory.AwaitsReaders() && !b.memory.SnapshotFills(b.clock.uptime) && !b.shedding.makeRoom() {
+	returns := moves || b.memory.AwaitsReaders() || b.memory.SnapshotFills(b.clock.uptime)
+	if !returns && !b.shedding.makeRoom() && !b.memory.Remeasures() {
 		return false
 	}
 	b.tasks.waitUntil(c, b.clock.uptime+spill.Poll)
@@ -152,6 +153,8 @@ func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
 		return false
 	}
 	fills := alters(c.s, c.spec) && b.memory.SnapshotFills(b.clock.uptime)
+	// The gate has not checked the memory for scripts, which cannot wait once they run.
+	fills = fills || adds && c.spec.Step == command.StepEval && b.memory.Remeasures()
 	if !fills && (!adds || !b.memory.Brakes() || b.memory.MayAdd(c.s.ID, cost, b.clock.uptime)) {
 		return false
 	}

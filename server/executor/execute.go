@@ -223,7 +223,7 @@ func (ex *Executor) applyOp(c *call, out *opOutcome) {
 				return
 			}
 		}
-		op.Owned = s.Input > 0 && op.Kind.Has(machine.KeepsInput) && len(op.Args) > 0 && !s.Deny && 2*len(op.Args[0]) > s.Input
+		op.Owned = ownsInput(s.Input, op) && !s.Deny
 		if s.Task.Prepares() {
 			res = sh.ProposeStaged(op, ex.tasks.bySession[s].prepared.staged, &s.W, ex.nowMS)
 		} else if step.partialReply {

@@ -218,6 +218,7 @@ func (ex *Executor) newShard(at int, m *machine.Machine) *shard.Shard {
 		Bundles: o.Bundles, Saved: o.SavedBundles, BeforeDrop: o.BeforeDrop,
 	})
 	sh.Room = func(m *machine.Machine, db int) int64 { return ex.memory.Room(m, db) }
+	sh.RoomToReplay = func(m *machine.Machine, op *machine.Op) error { return roomToReplay(ex, m, op) }
 	return sh
 }
 

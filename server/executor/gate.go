@@ -37,9 +37,10 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		return Done
 	}
 	cost, writes := shard.CostBytes(c.args), spec.Flags&command.Write != 0
-	if writes && cost > c.shard.MaxCommand() {
-		ex.reject(s, spec, errTooLarge)
-		return Done
+	if writes && cost >= largeWrite {
+		if err := admitLarge(ex, c, cost, away); err != nil {
+			return turnAwayLarge(ex, c, err)
+		}
 	}
 	if c.shard.ShortOfRoom() {
 		if err := roomFor(c); err != nil {

@@ -21,6 +21,9 @@ func (ex *Executor) runStep(c *call) Outcome {
 		s.Multi = true
 		s.W.OK()
 	case command.StepExec:
+		if err := roomToExec(ex, c); err != nil {
+			return turnAwayLarge(ex, c, err)
+		}
 		if ex.disk.anyBundles() {
 			return ex.disk.runExec(c, ex.exec, ex.discard)
 		}

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -100,16 +101,22 @@ func (r replica) Commit(ops []byte) (err error) {
 	if err := r.sh.PaceReplica(); err != nil {
 		return err
 	}
-	if r.ex.memory.Exhausted() {
+	if r.ex.memory.Exhausted(int64(len(ops))) {
 		return errReplicaFull
 	}
 	if machine.MayForesee(ops) {
+		if err := r.roomToForesee(ops); err != nil {
+			return err
+		}
 		r.foresee(ops)
 	}
 	for job := (*coldread.Job)(nil); ; job.Load(r.ex.workers.Context()) {
 		r.batch(func() {
 			ruled := r.sh.Machine.SlotRules()
 			err = r.ex.disk.replay(r.sh, ops, &job)
+			if errors.Is(err, journal.ErrNoMemory) {
+				r.sh.Forget()
+			}
 			if !ruled && r.sh.Machine.SlotRules() {
 				r.ex.slots.refuseWaiters()
 			}

@@ -5,6 +5,8 @@ import (
 	"runtime"
 
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/server/internal/need"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -13,6 +15,29 @@ import (
 // Neither changes anything on disk.
 
 var errReplicaFull = &journal.LackError{Cause: journal.ErrNoMemory}
+
+// roomToReplay returns errReplicaFull unless the result of a committed op fits.
+func roomToReplay(ex *Executor, m *machine.Machine, op *machine.Op) error {
+	if !need.Grows(op.Kind) || op.Draft != nil || op.DB >= m.Databases() {
+		return nil
+	}
+	size := need.Request{Machine: m, Op: op, NowMS: op.AtMS, Whole: true}.Bytes()
+	if size >= room.MinAskedBytes && ex.memory.Exhausted(size) {
+		return errReplicaFull
+	}
+	return nil
+}
+
+// roomToForesee is roomToReplay for the draft of a frame's first op.
+func (r replica) roomToForesee(ops []byte) error {
+	var op machine.Op
+	if _, err := machine.DecodeOp(ops, &op); err != nil {
+		return err
+	}
+	r.ex.Lock()
+	defer r.ex.Unlock()
+	return roomToReplay(r.ex, r.sh.Machine, &op)
+}
 
 // build returns the state that load makes. The old state is served meanwhile if both fit. The new
 // one is expected to be as large.
@@ -55,11 +80,13 @@ func (s *growingState) freeOld() bool {
 	return true
 }
 
-func (s *growingState) mayGrow() bool { return !s.replica.ex.memory.Exhausted() || s.freeOld() }
+func (s *growingState) mayGrow(bytes int) bool {
+	return !s.replica.ex.memory.Exhausted(int64(bytes)) || s.freeOld()
+}
 
 // Commit implements journal.State.
 func (s *growingState) Commit(ops []byte) error {
-	if !s.mayGrow() {
+	if !s.mayGrow(len(ops)) {
 		return errReplicaFull
 	}
 	return s.SplitState.Commit(ops)
@@ -84,7 +111,7 @@ type growthReader struct {
 
 // Read implements io.Reader.
 func (r *growthReader) Read(p []byte) (int, error) {
-	r.stopped = r.stopped || !r.state.mayGrow()
+	r.stopped = r.stopped || !r.state.mayGrow(len(p))
 	if r.stopped {
 		return 0, errReplicaFull
 	}

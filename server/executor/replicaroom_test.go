@@ -80,3 +80,31 @@ func TestLeaderHeedsItsMajority(t *testing.T) {
 	memory.HeedMajorities(map[*machine.Machine]int64{r.node.Machine: 0, machine.New(1): 1 << 20})
 	r.talk("a: SET k w\na< +OK")
 }
+
+func TestReplicaAsksForLargeResults(t *testing.T) {
+	r, g, h := newRoomyLeader(t)
+	h.Lead(false)
+	r.leader(1)
+	var op machine.Op
+	op.Kind = machine.SetRange
+	op.Key = []byte("large")
+	op.Args = [][]byte{[]byte("v")}
+	op.N[machine.ByteOffset] = 500 << 20
+	r.memory = 500 << 20
+	if err := h.Commit(machine.AppendOp(g.frames[0], &op)); !errors.Is(err, journal.ErrNoMemory) {
+		t.Fatal(err)
+	}
+	r.say("a", "GET k")
+	if got := r.client("a").heard(); !strings.HasPrefix(got, "-TRYAGAIN") {
+		t.Errorf("a client sees half of a frame: %s", got)
+	}
+}
+
+func TestLargeWritesMustFitTheMajority(t *testing.T) {
+	r, _, _ := newRoomyLeader(t)
+	r.ex.Memory().HeedMajorities(map[*machine.Machine]int64{r.node.Machine: 500 << 20})
+	r.say("a", "SETRANGE large 500000000 v")
+	if got := r.client("a").heard(); !strings.HasPrefix(got, "-OOM") {
+		t.Errorf("got %s", got)
+	}
+}

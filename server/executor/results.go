@@ -55,6 +55,7 @@ func roomForResult(ex *Executor, c *call, op *machine.Op, shards ...*shard.Shard
 		return nil
 	}
 	fits, soon := ex.memory.Fits(size)
+	fits = fits && (!op.Kind.Writes() || ex.memory.MajorityFits(c.shard.Machine, size))
 	switch {
 	case fits, !soon && request.Frees():
 		c.resultBytes = size
@@ -65,12 +66,29 @@ func roomForResult(ex *Executor, c *call, op *machine.Op, shards ...*shard.Shard
 		return resp.Error(fmt.Sprintf("OOM a DUMP of this %s needs %d MiB, more than the process has left: "+
 			"use MIGRATE or streamd backup", c.shard.Machine.TypeAt(op.DB, op.Key), size>>20+1))
 	}
+	return errNoRoom(c.spec, op.Kind.Writes(), size)
+}
+
+func errNoRoom(spec *command.Spec, writes bool, size int64) error {
 	err := resp.Error(fmt.Sprintf("OOM this %s needs %d MiB, more than the process has left: "+
-		"work on smaller parts, or add memory.", strings.ToUpper(c.spec.Name), size>>20+1))
-	if op.Kind.Writes() {
+		"work on smaller parts, or add memory.", strings.ToUpper(spec.Name), size>>20+1))
+	if writes {
 		err += oom.Quote
 	}
 	return err
+}
+
+// roomToServe is roomForResult for a blocked command, which runs in one piece.
+func (b *backPressure) roomToServe(w *waiter) error {
+	m := w.shard.Machine
+	size := need.Request{Machine: m, Op: w.op, NowMS: b.clock.nowMS, Whole: true}.Bytes()
+	if size < room.MinAskedBytes {
+		return nil
+	}
+	if fits, _ := b.memory.Fits(size); fits && b.memory.MajorityFits(m, size) {
+		return nil
+	}
+	return errNoRoom(w.spec, true, size)
 }
 
 func dumpsBundles(c *call, op *machine.Op) bool {
@@ -100,15 +118,16 @@ func (b *backPressure) awaitResults(c *call) Outcome {
 // reserveResult reserves the bytes that roomForResult has granted to an op, if a task builds its
 // result.
 func (b *backPressure) reserveResult(c *call, kind machine.Kind) {
-	if t := b.tasks.bySession[c.s]; t != nil && t.release == nil && need.Grows(kind) && c.resultBytes > 0 {
-		t.release = b.memory.Build(c.resultBytes)
+	if need.Grows(kind) {
+		b.reserve(c, c.resultBytes)
 	}
 }
 
-// roomToCopy reports whether a transaction or a script can copy large arguments, and log them.
-func (b *backPressure) roomToCopy(cost int) bool {
-	fits, _ := b.memory.Fits(2 * int64(cost))
-	return fits
+// reserve reserves bytes until the task of a command is idle.
+func (b *backPressure) reserve(c *call, bytes int64) {
+	if t := b.tasks.bySession[c.s]; t != nil && t.release == nil && bytes > 0 {
+		t.release = b.memory.Build(bytes)
+	}
 }
 
 // errScriptReply ends a script, which is undone.

@@ -3,6 +3,8 @@ package executor_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/resp"
 )
 
 // The heap belongs to all tests, so the limit here is either far below it or far above it.
@@ -41,4 +43,41 @@ func TestLargeResultsAskForMemory(t *testing.T) {
 		a: SINTERSTORE d s s
 		a< :2000
 	`)
+}
+
+func TestWokenCommandsAskForMemory(t *testing.T) {
+	r := newRig(t)
+	r.talk(`
+		a: EVAL "for i = 1, 2000 do redis.call('ZADD', 'z', i, i .. string.rep('x', 1000)) end return 1" 0
+		a< :1
+		b: BZMPOP 0 1 jobs MIN COUNT 2000
+		c: BZPOPMAX jobs 0
+	`)
+	r.memory = 1 << 20
+	r.talk("a: RENAME z jobs\na: ZCARD jobs\na< +OK :1999")
+	if got := r.client("b").heard(); !strings.HasPrefix(got, "-OOM this BZMPOP needs") {
+		t.Errorf("got %.200s", got)
+	}
+}
+
+func TestLargeWritesAskForMemory(t *testing.T) {
+	r := newRig(t)
+	a, text := r.client("a"), strings.Repeat("v", 2<<20)
+	xadd := resp.AppendRequest(nil, "XADD", "s", "1-1", "f", text)
+	r.memory = 1 << 20
+	a.send(xadd)
+	if got := a.heard(); !strings.HasPrefix(got, "-OOM this XADD needs") {
+		t.Errorf("got %.200s", got)
+	}
+	r.say("a", "MULTI")
+	for range 4 {
+		a.send(resp.AppendRequest(nil, "RPUSH", "l", text[:1<<19]))
+	}
+	r.say("a", "EXEC")
+	if got := a.heard(); !strings.Contains(got, "+QUEUED -EXECABORT Transaction discarded because of: OOM this EXEC needs") {
+		t.Errorf("got %.200s", got)
+	}
+	r.memory = 1 << 40
+	a.send(xadd)
+	r.talk("a: DBSIZE\na< \"1-1\" :1")
 }

@@ -49,6 +49,9 @@ func (ex *Executor) mustStage(c *call) bool {
 		}
 		return p
 	})
-	ex.pressure.reserveResult(c, op.Kind)
+	if work != nil && !ownsInput(s.Input, &op) {
+		c.resultBytes = max(c.resultBytes, int64(textBytes(c.args)))
+	}
+	ex.pressure.reserve(c, c.resultBytes)
 	return true
 }

@@ -256,6 +256,10 @@ func (ex *Executor) answerWaiter(w *waiter) bool {
 	case sh.Writable() != nil:
 		s.W.Error(sh.Writable())
 	default:
+		if err := ex.pressure.roomToServe(w); err != nil {
+			s.W.Error(err)
+			break
+		}
 		sh.Machine.LimitRead(w.op)
 		res = proposeWithinRoom(ex, sh, w.op, &s.W)
 	}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/streamd/streamd/pages"
 	"github.com/streamd/streamd/stream"
 )
 
@@ -87,6 +88,9 @@ func appendOp(dst []byte, op *Op, least int, apart func(at int, arg []byte)) []b
 	}
 	if present&hasArgs != 0 {
 		dst = binary.AppendUvarint(dst, uint64(len(op.Args)))
+		if len(op.Args) > fewArgs {
+			dst = roomForArgs(dst, op.Args, least)
+		}
 		for _, b := range op.Args {
 			if len(b) >= least {
 				dst = binary.AppendUvarint(dst, uint64(len(b)))
@@ -132,6 +136,21 @@ func appendOp(dst []byte, op *Op, least int, apart func(at int, arg []byte)) []b
 		dst = binary.AppendVarint(dst, op.RoomBytes)
 	}
 	return dst
+}
+
+// fewArgs is how many arguments may enlarge a buffer one by one. Each step leaves garbage.
+const fewArgs = 16
+
+// roomForArgs enlarges dst for the arguments below `least` bytes, and for the numbers after them.
+func roomForArgs(dst []byte, args [][]byte, least int) []byte {
+	size := 64
+	for _, arg := range args {
+		size += binary.MaxVarintLen32
+		if len(arg) < least {
+			size += len(arg)
+		}
+	}
+	return pages.Room(dst, size)
 }
 
 // version returns that of op: 1, unless it has what the first release does not know.

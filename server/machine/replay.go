@@ -98,7 +98,10 @@ func (m *Machine) ReplayBatch(b *Batch) (index uint64, err error) {
 
 // Replay applies the ops of one frame of the log, which were carried out before. An op that is refused now was logged by
 // something that is not this machine: the state cannot be trusted after that.
-func (m *Machine) Replay(payload []byte) error {
+func (m *Machine) Replay(payload []byte) error { return m.ReplayIf(payload, nil) }
+
+// ReplayIf is Replay, but stops before an op for which admit returns an error. admit may be nil.
+func (m *Machine) ReplayIf(payload []byte, admit func(*Machine, *Op) error) error {
 	op := &m.replay
 	for len(payload) > 0 {
 		rest, err := DecodeOp(payload, op)
@@ -106,6 +109,11 @@ func (m *Machine) Replay(payload []byte) error {
 			return err
 		}
 		op.Draft, m.foreseen = m.foreseen, nil
+		if admit != nil {
+			if err := admit(m, op); err != nil {
+				return err
+			}
+		}
 		if err := m.again(op); err != nil {
 			return err
 		}

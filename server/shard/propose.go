@@ -5,6 +5,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/pages"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -131,6 +132,14 @@ func (s *Shard) Show() { s.saw = true }
 // KeepTogether starts or ends a series of ops that belong together. The open frame is not committed
 // before it has all of them.
 func (s *Shard) KeepTogether(yes bool) { s.together = yes }
+
+// Expect enlarges the open frame for so many bytes of ops. Growing op by op would leave garbage of
+// four times that size.
+func (s *Shard) Expect(bytes int) {
+	if s.journal != nil {
+		s.frame = pages.Room(s.frame, bytes)
+	}
+}
 
 // FrameBytes returns the size of the ops in the open frame.
 func (s *Shard) FrameBytes() int { return len(s.frame) - aof.HeaderSize }

@@ -15,7 +15,7 @@ import (
 // Replay applies a frame that another node's shard appended, or this one's in a former life. After an error the state is not what the log says.
 func (s *Shard) Replay(ops []byte) error {
 	checks := s.Machine.Checks()
-	err := s.Machine.Replay(ops)
+	err := s.Machine.ReplayIf(ops, s.RoomToReplay)
 	if passed := s.Machine.Checks() - checks; passed > 0 && err == nil {
 		s.checks += passed
 		s.checkSeq, s.checkedAt = 0, s.group.Applying()
@@ -87,6 +87,13 @@ func (s *Shard) Become(next *machine.Machine, absent bool) {
 	for db := range s.Machine.Databases() {
 		s.Machine.Observer.Flushed(db)
 	}
+}
+
+// Forget replaces the state by an absent one, so that no client sees the part of a frame that a
+// failed Replay has applied.
+func (s *Shard) Forget() {
+	s.building++
+	s.Become(s.forReplay(s.Machine.Sibling()), true)
 }
 
 // state is a journal.State.

@@ -50,6 +50,9 @@ type Shard struct {
 	Split SplitStage
 	// Room returns Op.RoomBytes for an op in a database. If it is nil, ops have no bound.
 	Room func(m *machine.Machine, db int) int64
+	// RoomToReplay returns an error if a replica lacks the memory for a committed op. It needs no
+	// lock, and may be nil.
+	RoomToReplay func(*machine.Machine, *machine.Op) error
 	// LackedRoomMS is the time of the last op whose room was too small; 0: there was none. It is
 	// renewed each second while dead letters wait for memory.
 	LackedRoomMS int64

@@ -57,6 +57,11 @@ func splitFrame(op *machine.Op) (f aof.SplitFrame) {
 	return f
 }
 
+// CopiesStaged reports whether ProposeStaged has to copy the op's arguments into the open frame after all.
+func (s *Shard) CopiesStaged(staged *Staged) bool {
+	return s.journal != nil && (staged == nil || s.FrameBytes() == 0 && !staged.frame.Fits())
+}
+
 // ProposeStaged proposes an op that was staged. The op gets a frame of its own, and its large
 // arguments are not written again, unless the op has changed since.
 func (s *Shard) ProposeStaged(op *machine.Op, staged *Staged, w *resp.Writer, nowMS int64) machine.Result {

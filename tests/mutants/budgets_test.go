@@ -22,7 +22,15 @@ func budgets() []mutant {
 		},
 		{
 			name: "large results do not ask for memory", pkg: "server/executor", test: "TestLargeResultsAskForMemory",
-			edits: []edit{{"server/internal/room/result.go", "limit <= 0 ||", "limit >= 0 ||"}},
+			edits: []edit{{"server/internal/room/result.go", "limit <= 0 || inUse", "limit >= 0 || inUse"}},
+		},
+		{
+			name: "a leader's large result need not fit its majority", pkg: "server/executor", test: "TestLargeWritesMustFitTheMajority",
+			edits: []edit{{"server/internal/room/result.go", "limit <= 0 || used", "limit >= 0 || used"}},
+		},
+		{
+			name: "a replica without memory shows half a frame", pkg: "server/executor", test: "TestReplicaAsksForLargeResults",
+			edits: []edit{{"server/executor/replica.go", "r.sh.Forget()", ""}},
 		},
 		{
 			name: "dead letters have no bound", pkg: "server/executor", test: "TestLettersWaitForMemory",

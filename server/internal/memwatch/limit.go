@@ -28,10 +28,12 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 	p := &w.process
 	if h.live != p.Live {
 		p.Process = room.Process{Live: h.live, Scanned: min(h.scanned, h.live), Data: used, Reserved: w.reservations.bytes.Load()}
+		w.remeasurement.usual = min(w.remeasurement.usual, p.unexplained(p.Reserved))
 	}
 	p.Limit = w.options.Limit()
 	p.budget = p.Budget(used)
 	w.reservations.maxBytes.Store(p.budget.TemporaryBytes)
+	w.reservations.dataBytes.Store(used)
 	p.findTightest()
 	p.nearFull = p.tightest.Limit > 0 && used > p.tightest.ProcessBytes/2
 	full := p.tightest.Stage(used) >= room.Full

@@ -56,14 +56,23 @@ func (w *Watch) OwnBudget() room.Budget {
 	return b
 }
 
-// Exhausted reports whether the process is at room.Brink even without its garbage. It is cheap
-// otherwise, because it relies on the measurements of AwaitCollector. It needs no lock.
-func (w *Watch) Exhausted() bool {
+// MajorityFits reports whether the followers that m needs for its majority can allocate size bytes.
+func (w *Watch) MajorityFits(m *machine.Machine, size int64) bool {
+	return room.ReplicaFits(w.process.majorities[m], w.Used(), size)
+}
+
+// Exhausted reports whether size more bytes take the process to room.Brink even without its garbage.
+// For a small size it is cheap, because it relies on the measurements of AwaitCollector. It needs
+// no lock.
+func (w *Watch) Exhausted(size int64) bool {
 	above, backTo := room.Brink(w.options.Limit())
-	if lastResident.Load() <= above || w.options.SharedHeap {
+	if size >= room.MinAskedBytes {
+		readResident()
+	}
+	if lastResident.Load()+size <= above || w.options.SharedHeap {
 		return false
 	}
 	debug.FreeOSMemory()
 	resident, _ := readResident()
-	return resident > backTo
+	return resident+size > backTo
 }

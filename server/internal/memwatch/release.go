@@ -13,7 +13,7 @@ const minGarbage = 32 << 20
 
 // heapWatch holds measurements of Go's heap, and when memory was returned to the system.
 type heapWatch struct {
-	collecting atomic.Bool   // giveBack or Tick is running the garbage collector
+	collecting atomic.Bool   // collect is running the garbage collector
 	gaveBack   time.Duration // uptime at which memory was last returned to the system
 	released   int64         // bytes of clients' buffers that were freed since gaveBack
 	stays      atomic.Int64  // bytes that were live just after memory was last returned
@@ -44,12 +44,17 @@ func (w *Watch) Tick(used int64, age time.Duration) {
 	w.watchProcess(used, h)
 	w.giveBack(used, h, age)
 	if measure || limit > 0 && h.more() > minGarbage && h.more() > h.live/8 && h.all-limit > limit/8 {
-		w.heap.collecting.Store(true)
-		go func() {
-			runtime.GC()
-			w.heap.collecting.Store(false)
-		}()
+		w.collect(runtime.GC)
 	}
+}
+
+// collect runs a collection on a goroutine of its own.
+func (w *Watch) collect(run func()) {
+	w.heap.collecting.Store(true)
+	go func() {
+		run()
+		w.heap.collecting.Store(false)
+	}()
 }
 
 // giveBackEvery is the shortest time between two returns of memory to the system.
@@ -73,12 +78,10 @@ func (w *Watch) giveBack(used int64, h goHeap, age time.Duration) {
 	}
 	w.heap.gaveBack, w.heap.released = age, 0
 	w.reservations.refused.Store(false)
-	w.heap.collecting.Store(true)
-	go func() {
+	w.collect(func() {
 		debug.FreeOSMemory()
 		w.heap.stays.Store(readHeap().live) // includes buffers and the log's cache
-		w.heap.collecting.Store(false)
-	}()
+	})
 }
 
 // goHeap holds Go's figures about its heap.

@@ -7,6 +7,9 @@ type reservations struct {
 	bytes    atomic.Int64
 	maxBytes atomic.Int64 // room.Budget.TemporaryBytes
 	refused  atomic.Bool  // a reservation was refused since memory was last given back
+
+	dataBytes    atomic.Int64 // keys and values when maxBytes was set
+	collectAfter atomic.Int64 // Unix time in ns before which reserveAfterCollection does nothing
 }
 
 // Reserve reports whether the process has memory for size more bytes. If so, they count as used

@@ -28,6 +28,7 @@ func (w *Watch) Fits(size int64) (fits, soon bool) {
 	case !room.ResultFits(limit, w.Used(), size):
 		return false, r.building.Load() > 0
 	case room.ResultFits(limit, inUse()+r.building.Load()+growingBytes.Load(), size):
+		w.returnFreePages(size)
 		return true, false
 	case r.building.Load() > 0:
 		return false, true
@@ -39,9 +40,24 @@ func (w *Watch) Fits(size int64) (fits, soon bool) {
 	fits = room.ResultFits(limit, inUse()+growingBytes.Load(), size)
 	if !fits { // clients that retry must not keep the server collecting
 		r.collectAfter = time.Now().Add(4 * time.Since(begun))
+		return false, false
 	}
-	return fits, false
+	w.returnFreePages(size)
+	return true, false
 }
+
+// returnFreePages returns memory to the system if size bytes do not fit beside the free pages, which
+// may be too scattered for them. The runtime skips that while it is busy collecting.
+func (w *Watch) returnFreePages(size int64) {
+	resident, collectorLimit := readResident()
+	resident += w.results.building.Load() + growingBytes.Load()
+	if resident+size > collectorLimit && size >= minScatteredBytes && !room.ResultFits(w.options.Limit(), resident, size) {
+		debug.FreeOSMemory()
+	}
+}
+
+// minScatteredBytes is the size from which an allocation may find no free pages in a row.
+const minScatteredBytes = 4 << 20
 
 // Build reserves bytes that Fits has granted, for a result that is built while other commands run.
 func (w *Watch) Build(size int64) (release func()) {
@@ -61,7 +77,7 @@ var growingBytes atomic.Int64
 // also measures the process, because requests can fill it between two ticks. Any goroutine may call
 // it.
 func (w *Watch) ReserveBuffer(size int) bool {
-	if !w.Reserve(size) {
+	if !w.Reserve(size) && !w.reserveAfterCollection(size) {
 		return false
 	}
 	growingBytes.Add(int64(size))

@@ -32,16 +32,17 @@ type Options struct {
 
 // Watch tracks the memory of a server. The host's lock guards it, unless a method says otherwise.
 type Watch struct {
-	host         Host
-	settings     *settings.Settings
-	options      Options
-	heap         heapWatch
-	process      processMemory
-	reservations reservations
-	output       outputMemory
-	results      results
-	bundles      bundleMemory
-	backPressure backPressure
+	host          Host
+	settings      *settings.Settings
+	options       Options
+	heap          heapWatch
+	process       processMemory
+	reservations  reservations
+	output        outputMemory
+	results       results
+	remeasurement remeasurement
+	bundles       bundleMemory
+	backPressure  backPressure
 }
 
 // New returns a Watch, which knows the limit of the process after the first Tick.

@@ -8,3 +8,9 @@ const MinAskedBytes = 64 << 10
 func ResultFits(limit, inUse, size int64) bool {
 	return limit <= 0 || inUse+size <= limit/100*(temporaryPercent+criticalPercent)
 }
+
+// ReplicaFits reports whether a follower with that limit can take size bytes beside keys and values
+// of `used` bytes, and keep its state. It errs on the safe side of Brink.
+func ReplicaFits(limit, used, size int64) bool {
+	return limit <= 0 || used+size+minHeadroom/2 <= limit/100*temporaryPercent
+}

@@ -54,3 +54,16 @@ func TestReadingScriptsForceNoCollections(t *testing.T) {
 		t.Errorf("%d collections were forced", n)
 	}
 }
+
+func TestWritesFollowALargeScript(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t, "--busy-reply-threshold", "60000", "--appendonly", "no", "--save", "")
+	addMegabytes(c, 160, "XADD backlog * f")
+	for range 10 {
+		c.Want(":1", "EVAL", `local t = {}
+			for i = 1, 30000 do t[i] = ('x'):rep(1000) .. i end
+			for i = 1, 100000 do local garbage = ('x'):rep(1000) .. i end
+			return 1`, "0")
+		addMegabytes(c, 1, "XADD backlog * f")
+	}
+}

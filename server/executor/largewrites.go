@@ -1,0 +1,131 @@
+package executor
+
+import (
+	"slices"
+
+	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/machine"
+)
+
+// The arguments of a write are copied into a value, into the open frame, and in a cluster once more
+// into the entry that Raft keeps. Large ones ask for those copies first.
+
+// largeWrite is the size of arguments from which a write asks.
+const largeWrite = 1 << 20
+
+// followerCopies is how often a write may be in a follower's memory: as received, as read from the
+// log, and as a value.
+const followerCopies = 3
+
+// admitLarge returns an error if the log or the memory has no room for a write with large arguments,
+// or errAwaitsResults. The arguments take cost bytes.
+func admitLarge(ex *Executor, c *call, cost int, away bool) error {
+	switch {
+	case cost > c.shard.MaxCommand():
+		return errTooLarge
+	case away, c.s.Multi:
+		return nil
+	case c.s.Task.Prepares():
+		return roomAfterStaging(ex, c)
+	}
+	size, copies := textBytes(c.args), 0
+	if c.spec.Flags&command.DenyOOM != 0 && !keepsInput(c) {
+		copies++
+	}
+	mostlyOneText := slices.ContainsFunc(c.args, func(arg []byte) bool { return 2*len(arg) > size })
+	if ex.replicated || c.shard.Logged() && !mostlyOneText { // else see mustStage
+		copies++
+	}
+	return roomForCopies(ex, c, size, copies)
+}
+
+// roomAfterStaging asks again for the copies that mustStage has not made, because other commands have
+// run meanwhile.
+func roomAfterStaging(ex *Executor, c *call) error {
+	if t := ex.tasks.bySession[c.s]; t.busy || !c.shard.CopiesStaged(t.prepared.staged) {
+		return nil
+	}
+	return roomForCopies(ex, c, textBytes(c.args), 1)
+}
+
+// textBytes returns about the size of one copy of the arguments.
+func textBytes(args [][]byte) int {
+	size := 8 * len(args)
+	for _, arg := range args {
+		size += len(arg)
+	}
+	return size
+}
+
+// keepsInput reports whether the buffer of a command's request becomes its value.
+func keepsInput(c *call) bool {
+	if c.spec.Parse == nil || c.spec.Session != nil {
+		return false
+	}
+	var op machine.Op
+	_, err := c.spec.Parse(c.args, &op)
+	return err == nil && ownsInput(c.s.Input, &op)
+}
+
+// ownsInput reports whether op may keep an input buffer of that size.
+func ownsInput(inputBytes int, op *machine.Op) bool {
+	return inputBytes > 0 && op.Kind.Has(machine.KeepsInput) && len(op.Args) > 0 && 2*len(op.Args[0]) > inputBytes
+}
+
+// roomToExec is admitLarge for the queue of a transaction.
+func roomToExec(ex *Executor, c *call) error {
+	s := c.s
+	flags := command.Flags(s.QueueFlags)
+	if s.QueueBytes < largeWrite || flags&command.Write == 0 || s.MultiDirty || s.WatchDirty {
+		return nil
+	}
+	size, copies := 0, 0
+	for _, q := range s.Queue {
+		size += textBytes(q.Args)
+	}
+	if flags&command.DenyOOM != 0 {
+		copies++
+	}
+	if c.shard.Logged() {
+		copies++
+	}
+	if err := roomForCopies(ex, c, size, copies); err != nil {
+		return err
+	}
+	c.shard.Expect(size)
+	return nil
+}
+
+// roomForCopies asks for so many copies of a text, and for those of replication.
+func roomForCopies(ex *Executor, c *call, text, copies int) error {
+	if ex.replicated {
+		copies++
+	}
+	size := int64(copies) * int64(text)
+	if size == 0 {
+		return nil
+	}
+	fits, soon := ex.memory.Fits(size)
+	switch {
+	case fits && ex.memory.MajorityFits(c.shard.Machine, followerCopies*int64(text)):
+		return nil
+	case soon:
+		return errAwaitsResults
+	}
+	return errNoRoom(c.spec, true, size)
+}
+
+// turnAwayLarge lets a command wait that got errAwaitsResults, and refuses it otherwise.
+func turnAwayLarge(ex *Executor, c *call, err error) Outcome {
+	if err == errAwaitsResults {
+		return ex.pressure.awaitResults(c)
+	}
+	ex.reject(c.s, c.spec, err)
+	return Done
+}
+
+// roomToCopy reports whether a transaction or a script can copy large arguments, and log them.
+func (b *backPressure) roomToCopy(cost int) bool {
+	fits, _ := b.memory.Fits(2 * int64(cost))
+	return fits
+}
