@@ -223,7 +223,7 @@ func (ex *Executor) applyOp(c *call, out *opOutcome) {
 				return
 			}
 		}
-		op.Owned = ownsInput(s.Input, op) && !s.Deny
+		op.Owned = s.Input > 0 && !s.Deny && ownsInput(s.Input, op)
 		if s.Task.Prepares() {
 			res = sh.ProposeStaged(op, ex.tasks.bySession[s].prepared.staged, &s.W, ex.nowMS)
 		} else if step.partialReply {

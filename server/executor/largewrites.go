@@ -14,8 +14,8 @@ import (
 const largeWrite = 1 << 20
 
 // followerCopies is how often a write may be in a follower's memory: as received, as read from the
-// log, and as a value.
-const followerCopies = 3
+// log, as a value, and as the old value that a snapshot retains.
+const followerCopies = 4
 
 // admitLarge returns an error if the log or the memory has no room for a write with large arguments,
 // or errAwaitsResults. The arguments take cost bytes.

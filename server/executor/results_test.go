@@ -16,10 +16,13 @@ func TestLargeResultsAskForMemory(t *testing.T) {
 		a< :1
 		a: SADD small v
 		a< :1
+		a: EVAL "redis.call('XADD', 'later', 'DELAY', '1h', '*', 'f', string.rep('x', 1e6)) return 1" 0
+		a< :1
 	`)
 	r.memory = 1 << 20 // no tick follows, so the stage stays
 	for line, want := range map[string]string{
 		"DUMP s":               "-OOM a DUMP of this set needs",
+		"DUMP later":           "-ERR the stream has delayed entries",
 		"COPY s d":             "-OOM this COPY needs",
 		"SORT s ALPHA":         "-OOM this SORT needs",
 		"SINTER s s":           "-OOM this SINTER needs",

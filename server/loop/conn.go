@@ -254,10 +254,10 @@ func (c *conn) execute() {
 	}
 	turn, bytes := c.l.executor.BeginTurn(), 0
 	c.backlog, c.unread = false, false
+	maxUnread := c.l.output.limit(maxUnasked)
 	for ahead := 1; !c.parked && !c.s.CloseAfter; ahead-- {
 		begins := len(c.s.W.Gaps) > 0
-		muchUnread := c.unasked > smallOutput && c.unasked > c.l.output.limit(maxUnasked)
-		if begins || c.goesOn() && c.mustRead() || muchUnread && c.mayWait() {
+		if begins || c.goesOn() && c.mustRead() || c.unasked > maxUnread && c.mayWait() {
 			c.unread = true
 			if begins && !c.mustRead() {
 				c.look() // a reply that goes on is the last of its round

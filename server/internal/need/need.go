@@ -124,6 +124,9 @@ func dump(r Request) int64 {
 	if o == nil || o.Type() != machine.TypeStream {
 		return min(size, machine.MaxStringBytes)
 	}
+	if r.Op.Flags&machine.WholeStream == 0 && o.Stream.NumDelayed() > o.Stream.NumSchedules() {
+		return 0 // the op fails
+	}
 	// Entries on disk are read, unpacked and written.
 	return min(size, machine.MaxStringBytes) + 3*o.Stream.DiskBytes()
 }

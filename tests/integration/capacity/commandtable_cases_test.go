@@ -53,7 +53,7 @@ var largeValues = []largeValue{
 		XREADGROUP GROUP g c STREAMS k 0, XREADGROUP GROUP g c<n> CLAIM 0 STREAMS k >,
 		XAUTOCLAIM k g c<n> 0 0 COUNT <all>, XPENDING k g - + <all>, XGROUP DUE k g COUNT <all>`},
 	{name: "delayed", add: "XADD k DELAY 10h * text <text>", textBytes: 1000, commands: `
-		XDELAYED k COUNT <all>, DUMP k`},
+		XDELAYED k COUNT <all>, XIMPORT DUMP k`},
 }
 
 // otherCommands has the commands that need no case, by the reason. The name of a container stands

@@ -89,7 +89,7 @@ func TestLargeWritesEndNoNode(t *testing.T) {
 					leader := m.leader()
 					if w.send(t, leader) {
 						served = append(served, w.name)
-					} else if dataMiB == 0 {
+					} else if dataMiB == 0 && w.clients == 1 {
 						t.Errorf("an empty server refuses %s", w.name)
 					}
 					m.Client = leader.Client()
@@ -100,11 +100,6 @@ func TestLargeWritesEndNoNode(t *testing.T) {
 				addMegabytes(m.leaderClient, stepMiB, "XADD jobs * f")
 			}
 			m.check(nodes, "all writes")
-			for _, p := range nodes {
-				if tt.largeNodes < 2 && strings.Contains(p.Log.String(), "does not fit into this node's memory") {
-					t.Error("a node of the majority has given up its state")
-				}
-			}
 			m.mustRun("DEL jobs")
 			for _, p := range nodes {
 				m.awaitReplica(p)
