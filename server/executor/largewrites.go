@@ -79,21 +79,38 @@ func roomToExec(ex *Executor, c *call) error {
 	if s.QueueBytes < largeWrite || flags&command.Write == 0 || s.MultiDirty || s.WatchDirty {
 		return nil
 	}
-	size, copies := 0, 0
+	size := 0
 	for _, q := range s.Queue {
 		size += textBytes(q.Args)
 	}
+	if err := roomForCopies(ex, c, size, unstagedCopies(c, flags)); err != nil {
+		return err
+	}
+	c.shard.Expect(size)
+	return nil
+}
+
+// roomToWrite is admitLarge for a command of a script, which cannot wait.
+func (r *runningScript) roomToWrite(spec *command.Spec, args [][]byte) error {
+	size := textBytes(args)
+	copies := unstagedCopies(r.c, spec.Flags)
+	r.c.spec = spec
+	err := roomForCopies(r.ex, r.c, size, copies)
+	if err == errAwaitsResults {
+		return errNoRoom(spec, true, int64(copies)*int64(size))
+	}
+	return err
+}
+
+// unstagedCopies returns how often a single server copies the arguments in a transaction or script.
+func unstagedCopies(c *call, flags command.Flags) (copies int) {
 	if flags&command.DenyOOM != 0 {
 		copies++
 	}
 	if c.shard.Logged() {
 		copies++
 	}
-	if err := roomForCopies(ex, c, size, copies); err != nil {
-		return err
-	}
-	c.shard.Expect(size)
-	return nil
+	return copies
 }
 
 // roomForCopies asks for so many copies of a text, and for those of replication.

@@ -80,6 +80,10 @@ func TestLargeWritesAskForMemory(t *testing.T) {
 	if got := a.heard(); !strings.Contains(got, "+QUEUED -EXECABORT Transaction discarded because of: OOM this EXEC needs") {
 		t.Errorf("got %.200s", got)
 	}
+	r.say("a", `EVAL "redis.call('SET', 'k', 1) redis.pcall('RPUSH', 'l', string.rep('x', 2e6))" 0`)
+	if got := a.heard(); !strings.HasPrefix(got, "-OOM this RPUSH needs") {
+		t.Errorf("got %.200s", got)
+	}
 	r.memory = 1 << 40
 	a.send(xadd)
 	r.talk("a: DBSIZE\na< \"1-1\" :1")

@@ -303,8 +303,15 @@ func (r *runningScript) admit(args [][]byte) (*command.Spec, error) {
 		return spec, resp.ErrReadOnly
 	}
 	if writes {
-		if err := ex.roomInLog(r.c.shard, shard.CostBytes(args)); err != nil {
+		cost := shard.CostBytes(args)
+		if err := ex.roomInLog(r.c.shard, cost); err != nil {
 			return spec, err
+		}
+		if cost >= largeWrite {
+			if err := r.roomToWrite(spec, args); err != nil {
+				r.run.Stop(err) // undoes the script
+				return spec, err
+			}
 		}
 	}
 	r.wrote = r.wrote || writes

@@ -107,6 +107,9 @@ func (v *environment) readArguments() (args [][]byte, problem string) {
 	for i := 1; i <= n; i++ {
 		from := len(room)
 		if text, ok := L.Get(i).AsString(); ok {
+			if size := len(room) + len(text); size > cap(room) {
+				L.Count(size)
+			}
 			room = append(room, text...)
 		} else if f, ok := L.Get(i).AsNumber(); ok {
 			room = appendNumber(room, f)

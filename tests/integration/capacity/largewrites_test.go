@@ -35,7 +35,7 @@ func largeWrites(bytes int) []largeWrite {
 		{"RPUSH", 1, [][]string{push}},
 		{"SETRANGE", 1, [][]string{{"SETRANGE", "big", strconv.Itoa(2 * bytes), "v"}}},
 		{"MULTI", 1, append(multi, kit.Words("EXEC"))},
-		{"EVAL", 1, [][]string{{"EVAL", "return redis.call('XADD', KEYS[1], '*', 'f', ARGV[1])", "1", "big", value[:bytes/3]}}},
+		{"EVAL", 1, [][]string{{"EVAL", "return redis.call('XADD', KEYS[1], '*', 'f', ARGV[1])", "1", "big", value[:bytes/5*2]}}},
 		{"twenty", 20, [][]string{{"XADD", "big", "*", "f", value[:bytes/8]}}},
 	}
 }
