@@ -99,7 +99,13 @@ func (r *runningScript) roomToWrite(spec *command.Spec, args [][]byte) error {
 	if err == errAwaitsResults {
 		return errNoRoom(spec, true, int64(copies)*int64(size))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	r.c.shard.Expect(size + 2*largeWrite)
+	r.grantedLog = r.c.shard.FrameBytes() + size + largeWrite
+	r.run.MaxHeapBytes = r.ex.memory.OwnBudget().WithLog(r.run.MaxHeapBytes, int64(size))
+	return nil
 }
 
 // unstagedCopies returns how often a single server copies the arguments in a transaction or script.

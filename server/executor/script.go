@@ -49,6 +49,9 @@ type runningScript struct {
 	run     script.Run
 	output  resp.Writer // the session's writer, while the session has one for replies to the script
 
+	// grantedLog is the size up to which roomToWrite has got the memory for the open frame.
+	grantedLog int
+
 	// Values of the session before the script's first change.
 	lastWrite uint64
 	lastShard int
@@ -103,6 +106,7 @@ func (ex *Executor) eval(c *call) {
 	r.c, r.allowOOM, r.wrote = c, sc.Flags&script.AllowOOM != 0, false
 	r.changed = false
 	r.run.LogBytes = 0
+	r.grantedLog = 0
 	r.readOnly = spec.Flags&command.ReadOnly != 0 || sc.Flags&script.NoWrites != 0
 	r.tried = admittedAsRead(spec) && sc.Flags&script.NoWrites == 0
 	alone, deny, db, fieldsets := !ex.inExec, s.Deny, s.DB, s.Fieldsets
@@ -241,7 +245,9 @@ func (r *runningScript) call(args [][]byte) {
 		r.run.Stop(errScriptWaits)
 		return
 	}
-	r.run.LogBytes = c.shard.FrameBytes()
+	if size := c.shard.FrameBytes(); size > r.grantedLog {
+		r.run.LogBytes = size
+	}
 	if len(s.W.Gaps) > 0 {
 		r.joinReply()
 	}

@@ -28,7 +28,7 @@ type Run struct {
 	// Limit ends the script when it has computed for so long; 0: it may do so for ever.
 	Limit time.Duration
 	// MaxBytes bounds each string and the reply. MaxHeapBytes ends the script when the process has
-	// more live bytes. With 0, only the fixed limits hold.
+	// more live bytes; Call may raise it. With 0, only the fixed limits hold.
 	MaxBytes, MaxHeapBytes int64
 	// LogBytes is the size of the script's entry in the log so far, which Call updates. The heap
 	// keeps room for a copy of it.
@@ -176,6 +176,9 @@ func (v *environment) ask(args [][]byte) lua.Value {
 	if r.call(args); r.stop != nil {
 		v.dog.end(r.stop)
 		v.state.Poll()
+	}
+	if limit := uint64(r.MaxHeapBytes); limit != v.dog.maxHeap.Load() {
+		v.dog.maxHeap.Store(limit)
 	}
 	v.dog.keepRoom(r.LogBytes)
 	v.state.Count(len(r.Replies.Buf))

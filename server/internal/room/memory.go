@@ -120,3 +120,9 @@ func (b Budget) ScriptBytes(reserved int64) (bytes, heapBytes int64) {
 	bytes = max(free/4, minScriptBytes)
 	return bytes, b.Limit/100*temporaryPercent - free + max(free/4*3, 2*bytes)
 }
+
+// WithLog returns the heapBytes of ScriptBytes once a script was granted so many bytes for its entry
+// in the log.
+func (b Budget) WithLog(heapBytes, logBytes int64) int64 {
+	return max(heapBytes, min(heapBytes+logBytes, b.Limit/100*temporaryPercent))
+}

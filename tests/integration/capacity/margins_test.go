@@ -67,3 +67,15 @@ func TestWritesFollowALargeScript(t *testing.T) {
 		addMegabytes(c, 1, "XADD backlog * f")
 	}
 }
+
+func TestScriptPushesALargeArgument(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	push := []string{"EVAL", "return redis.call('RPUSH', 'q', ARGV[1])", "0", strings.Repeat("v", 30<<20)}
+	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t, "--busy-reply-threshold", "60000")
+	c.Want(":1", push...)
+	addMegabytes(c, 90, "XADD backlog * f")
+	if reply := c.Do(push...); reply.Err() == nil {
+		t.Errorf("beside 120 MiB: %s", reply)
+	}
+	c.Want(":1", "LLEN", "q")
+}
