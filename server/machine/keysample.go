@@ -7,6 +7,7 @@ type SampledKey struct {
 	Expires      bool
 	SizeBytes    int64
 	DelayedBytes int64 // the part of SizeBytes that delayed entries take
+	Jobs         int64 // elements of a list, or entries of a stream times its groups
 	Weight       float64
 }
 
@@ -27,8 +28,12 @@ func SampleKeys(m *Machine, db, count int, visit func(SampledKey)) {
 		for _, e := range b.entries {
 			o := e.o
 			k := SampledKey{Key: o.key, Type: o.kind, Expires: o.deadlineMS != 0, SizeBytes: o.counted, Weight: weight}
-			if o.kind == TypeStream {
+			switch o.kind {
+			case TypeStream:
 				k.DelayedBytes = o.Stream.DelayedBytes()
+				k.Jobs = o.Stream.Len() * int64(o.Groups.Len())
+			case TypeList:
+				k.Jobs = int64(o.Items.Len())
 			}
 			if o.counted > d.bytes/loneShare {
 				k.Weight = 1

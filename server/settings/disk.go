@@ -36,7 +36,7 @@ func diskRows() []Row {
 				"With less, the commands that `maxmemory` would refuse get OOM, but workers can go on. " +
 				"`auto` is the size of the next snapshot plus a margin: an eighth of the space that the server can use, " +
 				"but at most 1 GiB plus the size of the snapshots. A larger value applies only while there are bundles. " +
-				"Without them, a single server keeps only half of the margin.",
+				"Without them, a single server keeps only room for its workers.",
 			word: func(s *Settings) *atomic.Int64 { return &s.diskReserve },
 		},
 	}

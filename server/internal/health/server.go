@@ -99,6 +99,8 @@ func checkMemory(s *server, found report) {
 	switch used, limit := s.Host.UsedMemory(), s.Host.MostMemory(); {
 	case s.refusedLately():
 		found("entries were refused for lack of memory in the last ten minutes", advice)
+	case s.nearlyFull() && limit < min(used, 1<<20) && limit != s.Settings.MaxMemory():
+		found("requests, replies or a snapshot leave the data next to no memory", "if that lasts, "+s.moreMemory())
 	case s.nearlyFull():
 		found(fmt.Sprintf("the data takes %d %% of its memory limit", 100*used/limit), advice)
 	}

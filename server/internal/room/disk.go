@@ -48,6 +48,16 @@ func (f *Files) Disk() Disk {
 // snapshot, the next one and a log of their size.
 func (f *Files) Excess() int64 { return max(f.Next-(f.Usable()-f.Bundles)/3, 0) }
 
+// ExcessFinished returns how many bytes of finished entries should go. A node keeps them within a
+// quarter of the space, because it also has a log before its snapshot. A Lenient disk keeps more, but
+// no more than its next snapshot has room for.
+func (f *Files) ExcessFinished(d Disk) int64 {
+	if d.Lenient {
+		return max(f.Next-f.Usable()/16*5, d.Snapshot+d.Margin/4-d.Free, 0)
+	}
+	return max(f.Next-f.Usable()/4, 0)
+}
+
 // Disk has the measurements of the disk of a node, in bytes.
 type Disk struct {
 	Guarded        bool // Free is known, and the reserve applies to this node
@@ -60,6 +70,8 @@ type Disk struct {
 	// Lenient is set for a single server without bundles. A snapshot that does not fit only leaves its
 	// log long, so a backlog may take that part of the reserve.
 	Lenient bool
+	// Jobs is how many elements workers may have to take from a Lenient disk until a snapshot fits.
+	Jobs int64
 
 	// PeersFull reports whether a shard needs a node for its majority whose disk is Full.
 	PeersFull bool
@@ -71,13 +83,17 @@ type Disk struct {
 // Below reports whether less than so many bytes are free.
 func (d Disk) Below(bytes int64) bool { return d.Guarded && d.Free < bytes }
 
-// maxLenientFloor bounds the Floor of a Lenient disk.
-const maxLenientFloor = 1 << 30
+const (
+	// maxLenientMargin bounds the part of the Margin that a Lenient disk keeps.
+	maxLenientMargin = 1 << 30
+	// jobLogBytes is about what a worker logs to take a job and to finish it.
+	jobLogBytes = 128
+)
 
 // Floor returns the free space below which additions are refused.
 func (d Disk) Floor() int64 {
 	if d.Lenient {
-		return min(d.Reserve, d.Margin/2, maxLenientFloor)
+		return min(d.Reserve, min(d.Margin/2, maxLenientMargin)+d.Jobs*jobLogBytes)
 	}
 	return d.Reserve
 }
@@ -89,7 +105,7 @@ func (d Disk) Stage() Stage {
 	full := d.Below(floor) || d.PeersFull
 	switch {
 	case d.Below(min(floor, d.DefaultReserve) / 2), full && d.Grown > floor/2,
-		floor >= d.DefaultReserve && d.Below(d.Snapshot+d.Margin/4):
+		!d.Lenient && floor >= d.DefaultReserve && d.Below(d.Snapshot+d.Margin/4):
 		return Overfull
 	case full:
 		return Full

@@ -55,3 +55,32 @@ func TestLenientDiskTakesALargerBacklog(t *testing.T) {
 		}
 	}
 }
+
+func TestLenientDiskKeepsRoomForEachJob(t *testing.T) {
+	for jobs, want := range map[int64]int64{0: 5000, 10: 5000 + 10*jobLogBytes, 1000: 50_000} {
+		d := Disk{Lenient: true, Jobs: jobs, Margin: 10_000, Reserve: 50_000}
+		if got := d.Floor(); got != want {
+			t.Errorf("%d jobs: %d bytes are kept, want %d", jobs, got, want)
+		}
+	}
+}
+
+func TestExcessFinished(t *testing.T) {
+	for name, c := range map[string]struct {
+		lenient          bool
+		log, state, want int64
+	}{
+		"a node":                  {false, 200, 480, 80},
+		"a single server":         {true, 200, 480, 0},
+		"a large state":           {true, 200, 600, 100},
+		"after a drained backlog": {true, 900, 480, 230},
+	} {
+		f := Files{Free: 1200 - c.log, Log: c.log}
+		f.AddShard(400, c.state)
+		d := f.Disk()
+		d.Lenient = c.lenient
+		if got := f.ExcessFinished(d); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/internal/room"
+	"github.com/streamd/streamd/server/machine"
 )
 
 // turnover follows the log and the state from one snapshot to the next.
@@ -33,6 +34,20 @@ func (s *Spiller) measureFiles() (f room.Files, known bool) {
 	}
 	f.Free += min(max(s.turnover.idleUsable-f.Usable(), 0), f.Disk().Snapshot)
 	return f, known
+}
+
+// sampledKeys is about how many keys of a database countJobs looks at.
+const sampledKeys = 512
+
+// countJobs estimates room.Disk.Jobs for a single server.
+func (s *Spiller) countJobs() (jobs int64) {
+	m := s.host.Shards()[0].Machine
+	for db := range m.Databases() {
+		if m.BytesOf(db) > m.SizeBytes()/100 {
+			machine.SampleKeys(m, db, sampledKeys, func(k machine.SampledKey) { jobs += int64(k.Weight * float64(k.Jobs)) })
+		}
+	}
+	return jobs
 }
 
 // SaveEarly begins a snapshot if the disk cannot wait for the next automatic one. The host calls it

@@ -26,6 +26,7 @@ type reserve struct {
 	own       room.Disk // without regard to other nodes
 	bundled   bool      // the node has bundles
 	excess    int64     // see room.Files.Excess
+	finished  int64     // see room.Files.ExcessFinished
 	dataBytes int64     // size of the state and the bundles when the stage became room.Full
 }
 
@@ -67,6 +68,9 @@ func (s *Spiller) diskBudget(files *room.Files, hasBundles bool) room.Disk {
 		d.Reserve = min(d.Reserve, d.DefaultReserve) // a larger setting is meant for bundles
 		d.Lenient = !s.options.Replicated
 	}
+	if d.Lenient && d.Free < d.Reserve {
+		d.Jobs = s.countJobs()
+	}
 	return d
 }
 
@@ -81,7 +85,7 @@ func (s *Spiller) ExcessFinished() (bundled, resident int64) {
 	case r.bundled:
 		return max(s.Reserve(), s.store.Stats().FileBytes/16), 0
 	default:
-		return 0, max(r.excess-r.own.Margin/3, 0) // the finding comes first
+		return 0, r.finished
 	}
 }
 
@@ -99,9 +103,11 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	if disk.Guarded {
 		s.reserve.bytes.Store(disk.Floor())
 		s.reserve.excess = files.Excess()
+		s.reserve.finished = files.ExcessFinished(disk)
 	} else {
 		s.reserve.bytes.Store(0)
 		s.reserve.excess = 0
+		s.reserve.finished = 0
 	}
 	if s.options.Tight != nil {
 		s.options.Tight(room.OldLog.OnDisk(disk.Stage()) == room.Stops)

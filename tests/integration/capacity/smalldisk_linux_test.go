@@ -137,6 +137,32 @@ func fillAndDrain(t *testing.T, minMiB int, nodes ...*kit.Process) {
 	}
 }
 
+// Workers log much for small jobs, and finished ones stay for KEEP.
+func TestSmallJobsLeaveAFullDisk(t *testing.T) {
+	suite.VeryLong(t, "it fills file systems")
+	p := kit.StartStreamd(t, kit.Binary, "--dir", smallDisk(t, 128))
+	c := &leaderClient{Client: p.Client(), mayLackMemory: true}
+	c.Want("+OK", "XGROUP", "CREATE", "jobs", "g", "0", "MKSTREAM")
+	c.Want("+OK", "XCFGSET", "jobs", "KEEP", "1d")
+	adds := slices.Repeat([][]string{{"XADD", "jobs", "*", "f", strings.Repeat("x", 300)}}, 1000)
+	taken := func() bool { return c.runTogether(adds)[len(adds)-1].Err() == nil }
+	for taken() {
+	}
+	for more := true; more; {
+		var acks [][]string
+		reads := slices.Repeat([][]string{strings.Fields("XREADGROUP GROUP g w COUNT 1 STREAMS jobs >")}, 100)
+		for _, reply := range c.runTogether(reads) {
+			more = len(reply.Elems) > 0
+			if more {
+				acks = append(acks, kit.Words("XACK", "jobs", "g", string(reply.Elems[0].Elems[1].Elems[0].Elems[0].Text)))
+			}
+		}
+		c.runTogether(acks)
+	}
+	kit.Until(t, "a snapshot has freed the log", func() bool { return c.Number("persistence", "aof_current_size") < 16<<20 })
+	kit.Until(t, "additions work, without a finding", func() bool { return !hasFinding(c.Client, "disk") && taken() })
+}
+
 func TestLeaderGivesUpTransferForItsDisk(t *testing.T) {
 	suite.VeryLong(t, "it fills file systems")
 	trio, line := trioOnDisks(t, 1024, 1024, 1024)
