@@ -99,7 +99,7 @@ func (r *runningScript) roomToWrite(spec *command.Spec, args [][]byte) error {
 	if err == errAwaitsResults {
 		return errNoRoom(spec, true, int64(copies)*int64(size))
 	}
-	if err != nil {
+	if err != nil || r.c.shard.FrameBytes() > largeWrite { // a larger frame is copied as it grows, see Run.LogBytes
 		return err
 	}
 	r.c.shard.Expect(size + 2*largeWrite)

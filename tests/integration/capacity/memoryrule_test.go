@@ -212,6 +212,7 @@ func TestScriptFailsBeforeTheProcess(t *testing.T) {
 			"local s = 'x' while true do s = s .. s end",
 			"return ('x'):rep(5e8)",
 			"for i = 1, 1e9 do redis.call('XADD', 's', '*', 'f', ('x'):rep(1000)) end",
+			"for i = 1, 1e9 do redis.call('XADD', 's', '*', 'f', ('x'):rep(2e6)) end",
 		} {
 			for _, call := range [][]string{{"EVAL", code, "0"}, {"FUNCTION", "LOAD", "#!lua name=a\n" + code}} {
 				if reply := c.Do(call...); reply.Err() == nil {
