@@ -33,6 +33,13 @@ func TestBacklogMayOutgrowItsSnapshot(t *testing.T) {
 	d := onFillingDisk(t)
 	d.leaveFree(10 << 20)
 	d.until("writes are taken", d.takesWrites)
+	before := d.logged()
+	d.do("CONFIG SET auto-aof-rewrite-min-size 1 auto-aof-rewrite-percentage 1")
+	d.fill("t", 1, 1<<20/len(entryText))
+	d.pass(10)
+	if log := strings.TrimPrefix(d.logged(), before); strings.Contains(log, "the snapshot failed") {
+		t.Errorf("a snapshot that cannot fit was begun: %s", log)
+	}
 	if checks := d.do("INFO checks"); !strings.Contains(checks, "disk space") {
 		t.Errorf("no finding: %s", checks)
 	}

@@ -29,6 +29,7 @@ func (ex *Executor) makeParts() {
 	ex.saver = saving.New(h, saving.Options{
 		Settings: node.Settings, Logger: o.Logger, Log: o.Log, Replicated: o.Replicated,
 		Clock: ex.now, Background: ex.pressure.startSnapshot,
+		CannotFit: func() bool { return ex.spill.SnapshotCannotFit() },
 	}, ex.now())
 	ex.makeDiskParts()
 	ex.sources = follow.NewSources(h, follow.Options{

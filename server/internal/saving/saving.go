@@ -41,6 +41,8 @@ type Options struct {
 	Replicated bool     // the server is a node of a cluster
 	Clock      func() time.Time
 	Background func(func()) // runs work on a goroutine of low priority
+	// CannotFit reports whether a snapshot is sure to fail for lack of disk space. It may be nil.
+	CannotFit func() bool
 }
 
 // Saver writes the snapshots of a server. Callers of its methods hold the host's lock.
@@ -124,6 +126,9 @@ func (v *Saver) StartEarly() bool {
 func (v *Saver) waits() bool {
 	if v.running || v.options.Clock().Sub(v.lastTry) < 5*time.Second && v.lastErr != nil {
 		return true
+	}
+	if v.options.CannotFit != nil && v.options.CannotFit() {
+		return true // until it fails, it would take the room of the log
 	}
 	// A restart discards a partial copy, and the log is no larger than that copy.
 	return !v.options.Replicated && v.host.Shards()[0].Machine.Source().Partial && !v.hasBundles()

@@ -50,6 +50,17 @@ func (s *Spiller) countJobs() (jobs int64) {
 	return jobs
 }
 
+// SnapshotCannotFit reports whether the entries of a single server's streams alone exceed the free
+// space. They take about as much in a snapshot as in memory, unlike small keys.
+func (s *Spiller) SnapshotCannotFit() bool {
+	disk := s.reserve.own
+	if !disk.Lenient || !disk.Below(disk.Snapshot) {
+		return false
+	}
+	entries, _ := s.entryBytes()
+	return disk.Below(min(entries, disk.Snapshot) / 8 * 7)
+}
+
 // SaveEarly begins a snapshot if the disk cannot wait for the next automatic one. The host calls it
 // after Review, between commands.
 func (s *Spiller) SaveEarly() {

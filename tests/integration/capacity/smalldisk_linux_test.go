@@ -116,7 +116,10 @@ func fillAndDrain(t *testing.T, minMiB int, nodes ...*kit.Process) {
 		if hasFinding(c, "disk") {
 			warned++
 		}
-		err = addMiB(c)
+		kit.Until(t, "a single server has deleted a snapshot that did not fit", func() bool {
+			err = addMiB(c)
+			return err == nil || len(nodes) > 1 || !strings.HasPrefix(err.Error(), "MISCONF")
+		})
 	}
 	t.Logf("%d MiB were added, %d of them after a finding: %v", added, warned, err)
 	if !strings.Contains(err.Error(), "stream-disk-reserve") || added < minMiB || warned < 20 {
@@ -141,13 +144,25 @@ func fillAndDrain(t *testing.T, minMiB int, nodes ...*kit.Process) {
 func TestSmallJobsLeaveAFullDisk(t *testing.T) {
 	suite.VeryLong(t, "it fills file systems")
 	p := kit.StartStreamd(t, kit.Binary, "--dir", smallDisk(t, 128))
-	c := &leaderClient{Client: p.Client(), mayLackMemory: true}
+	c := &leaderClient{Client: p.Client()}
 	c.Want("+OK", "XGROUP", "CREATE", "jobs", "g", "0", "MKSTREAM")
 	c.Want("+OK", "XCFGSET", "jobs", "KEEP", "1d")
 	adds := slices.Repeat([][]string{{"XADD", "jobs", "*", "f", strings.Repeat("x", 300)}}, 1000)
-	taken := func() bool { return c.runTogether(adds)[len(adds)-1].Err() == nil }
-	for taken() {
+	add := func() (err error) {
+		c.Pipeline(adds...)
+		for range adds {
+			err = c.Read().Err()
+		}
+		return err
 	}
+	kit.Until(t, "the reserve is reached", func() bool {
+		for {
+			// A snapshot that fails by a little causes MISCONF for a moment.
+			if err := add(); err != nil {
+				return strings.Contains(err.Error(), "stream-disk-reserve")
+			}
+		}
+	})
 	for more := true; more; {
 		var acks [][]string
 		reads := slices.Repeat([][]string{strings.Fields("XREADGROUP GROUP g w COUNT 1 STREAMS jobs >")}, 100)
@@ -160,7 +175,7 @@ func TestSmallJobsLeaveAFullDisk(t *testing.T) {
 		c.runTogether(acks)
 	}
 	kit.Until(t, "a snapshot has freed the log", func() bool { return c.Number("persistence", "aof_current_size") < 16<<20 })
-	kit.Until(t, "additions work, without a finding", func() bool { return !hasFinding(c.Client, "disk") && taken() })
+	kit.Until(t, "additions work, without a finding", func() bool { return !hasFinding(c.Client, "disk") && add() == nil })
 }
 
 func TestLeaderGivesUpTransferForItsDisk(t *testing.T) {
