@@ -128,7 +128,7 @@ func roomForCopies(ex *Executor, c *call, text, copies int) error {
 	if size == 0 {
 		return nil
 	}
-	fits, soon := ex.memory.Fits(size)
+	fits, soon := ex.memory.CopiesFit(size)
 	switch {
 	case fits && ex.memory.MajorityFits(c.shard.Machine, followerCopies*int64(text)):
 		return nil

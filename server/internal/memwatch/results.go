@@ -46,6 +46,17 @@ func (w *Watch) Fits(size int64) (fits, soon bool) {
 	return true, false
 }
 
+// CopiesFit is Fits for the copies of a request. As in ReserveBuffer, garbage within the collector's
+// own limit is no reason to collect: that would count the request under way as live.
+func (w *Watch) CopiesFit(size int64) (fits, soon bool) {
+	resident, collectorLimit := readResident()
+	coming := size + w.results.building.Load() + growingBytes.Load()
+	if resident+coming <= collectorLimit && room.ResultFits(w.options.Limit(), w.Used(), coming) {
+		return true, false
+	}
+	return w.Fits(size)
+}
+
 // returnFreePages returns memory to the system if size bytes do not fit beside the free pages, which
 // may be too scattered for them. The runtime skips that while it is busy collecting.
 func (w *Watch) returnFreePages(size int64) {
