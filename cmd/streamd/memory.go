@@ -4,7 +4,6 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"os"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
@@ -21,6 +20,10 @@ const (
 	heapShare = 90
 )
 
+// givenHeapLimit is GOMEMLIMIT. It can only lower the limit, because the budget of memory relies on
+// collections before the container is full.
+var givenHeapLimit = debug.SetMemoryLimit(-1)
+
 // fitMemory makes Go's garbage collector keep the process within the memory of its container or
 // machine. By default the collector waits until the heap has doubled since its last run, and the
 // system might kill the process before then. limit returns the size of that memory, or 0 if it is
@@ -34,9 +37,7 @@ func fitMemory(logger *slog.Logger) (limit func() int64, end func()) {
 			return
 		}
 		logger.Info("memory limit", "bytes", now)
-		if os.Getenv("GOMEMLIMIT") == "" {
-			debug.SetMemoryLimit(heapLimit(now))
-		}
+		debug.SetMemoryLimit(min(givenHeapLimit, heapLimit(now)))
 	}
 	look()
 	stop, stopped := make(chan struct{}), make(chan struct{})
@@ -77,9 +78,7 @@ func keepingLast(read memlimit.Provider) memlimit.Provider {
 // limitHeap is fitMemory for a tool. It looks once, and returns how much the heap may use.
 func limitHeap() int64 {
 	limit := heapLimit(readMemoryLimit(memlimit.FromCgroup, memlimit.FromSystem))
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(limit)
-	}
+	debug.SetMemoryLimit(min(givenHeapLimit, limit))
 	return limit
 }
 

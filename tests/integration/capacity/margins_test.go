@@ -79,3 +79,11 @@ func TestScriptPushesALargeArgument(t *testing.T) {
 	}
 	c.Want(":1", "LLEN", "q")
 }
+
+func TestHighGoMemLimitEndsNoServer(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	t.Setenv("GOMEMLIMIT", "4GiB")
+	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t)
+	addMegabytes(c, 150, "XADD backlog * f")
+	addMegabytes(c, 400, "XADD passing MAXLEN 1000 * f")
+}
