@@ -128,14 +128,16 @@ func roomForCopies(ex *Executor, c *call, text, copies int) error {
 	if size == 0 {
 		return nil
 	}
-	fits, soon := ex.memory.CopiesFit(size)
-	switch {
-	case fits && ex.memory.MajorityFits(c.shard.Machine, followerCopies*int64(text)):
-		return nil
+	onFollowers := followerCopies * int64(text)
+	switch fits, soon := ex.memory.Fits(size); {
 	case soon:
 		return errAwaitsResults
+	case !fits:
+		return errNoRoom(c.spec, true, size)
+	case !ex.memory.MajorityFits(c.shard.Machine, onFollowers):
+		return errNoRoomOnMajority(c.spec, onFollowers)
 	}
-	return errNoRoom(c.spec, true, size)
+	return nil
 }
 
 // turnAwayLarge lets a command wait that got errAwaitsResults, and refuses it otherwise.

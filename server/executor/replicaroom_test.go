@@ -104,7 +104,7 @@ func TestLargeWritesMustFitTheMajority(t *testing.T) {
 	r, _, _ := newRoomyLeader(t)
 	r.ex.Memory().HeedMajorities(map[*machine.Machine]int64{r.node.Machine: 500 << 20})
 	r.say("a", "SETRANGE large 500000000 v")
-	if got := r.client("a").heard(); !strings.HasPrefix(got, "-OOM") {
+	if got := r.client("a").heard(); !strings.HasPrefix(got, "-OOM") || !strings.Contains(got, "other nodes") {
 		t.Errorf("got %s", got)
 	}
 }

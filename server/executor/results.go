@@ -55,8 +55,9 @@ func roomForResult(ex *Executor, c *call, op *machine.Op, shards ...*shard.Shard
 		return nil
 	}
 	fits, soon := ex.memory.Fits(size)
-	fits = fits && (!op.Kind.Writes() || ex.memory.MajorityFits(c.shard.Machine, size))
 	switch {
+	case fits && op.Kind.Writes() && !ex.memory.MajorityFits(c.shard.Machine, size) && !request.Frees():
+		return errNoRoomOnMajority(c.spec, size)
 	case fits, !soon && request.Frees():
 		c.resultBytes = size
 		return nil
@@ -78,6 +79,11 @@ func errNoRoom(spec *command.Spec, writes bool, size int64) error {
 	return err
 }
 
+func errNoRoomOnMajority(spec *command.Spec, size int64) error {
+	return resp.Error(fmt.Sprintf("OOM this %s needs %d MiB, more than other nodes of the shard have left: "+
+		"work on smaller parts, or give them more memory.", strings.ToUpper(spec.Name), size>>20+1)) + oom.Quote
+}
+
 // roomToServe is roomForResult for a blocked command, which runs in one piece.
 func (b *backPressure) roomToServe(w *waiter) error {
 	m := w.shard.Machine
@@ -85,10 +91,13 @@ func (b *backPressure) roomToServe(w *waiter) error {
 	if size < room.MinAskedBytes {
 		return nil
 	}
-	if fits, _ := b.memory.Fits(size); fits && b.memory.MajorityFits(m, size) {
-		return nil
+	if fits, _ := b.memory.Fits(size); !fits {
+		return errNoRoom(w.spec, true, size)
 	}
-	return errNoRoom(w.spec, true, size)
+	if !b.memory.MajorityFits(m, size) {
+		return errNoRoomOnMajority(w.spec, size)
+	}
+	return nil
 }
 
 func dumpsBundles(c *call, op *machine.Op) bool {

@@ -194,6 +194,7 @@ func TestLargeRequestsCountOnce(t *testing.T) {
 	x.until("+OK", "SET", "other", "v")
 	for range 8 {
 		for _, request := range [][]string{{"SET", "k", text}, {"RPUSH", "l", text}, {"DEL", "k", "l"}} {
+			heap()                       // collects the garbage, or else the server would do so during the request
 			pass(100 * time.Millisecond) // a tick
 			c.send(request...)
 			if v, err := c.in.Read(); err != nil || v.Err() != nil {

@@ -185,7 +185,8 @@ func (d *watchdog) exceedsHeap(size uint64) bool {
 }
 
 // errNoMemory ends a script that has reached Run.MaxHeapBytes.
-const errNoMemory resp.Error = "ERR Script killed: it took more than a quarter of the memory that the process had left"
+const errNoMemory resp.Error = "ERR Script killed: it took more than a quarter of the memory that the process had left" +
+	": work on smaller parts, or add memory"
 
 // freeAfter frees the memory of a script that was ended for its size. Until the next collection,
 // the server would count it as live, and refuse writes.

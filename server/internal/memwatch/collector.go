@@ -63,6 +63,27 @@ func (h goHeap) worthWaiting(limit int64) bool {
 	return h.live < limit && h.more() > limit/minGainShare
 }
 
+// forcedCollections throttles the collections for requests that lack memory, so that clients that
+// retry cannot keep the server collecting.
+type forcedCollections struct {
+	notBeforeNS atomic.Int64 // Unix time
+}
+
+// makeRoom collects garbage, and reports whether the request fits then. After a failure it reports
+// false for four times as long as that collection took.
+func (f *forcedCollections) makeRoom(fits func() bool) bool {
+	begun := time.Now()
+	if begun.UnixNano() < f.notBeforeNS.Load() {
+		return false
+	}
+	runtime.GC()
+	if fits() {
+		return true
+	}
+	f.notBeforeNS.Store(begun.Add(5 * time.Since(begun)).UnixNano())
+	return false
+}
+
 // ThrottledReader returns a reader of a snapshot that calls AwaitCollector before each read.
 func ThrottledReader(r io.Reader) io.Reader { return throttledReader{r} }
 

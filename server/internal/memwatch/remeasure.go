@@ -2,7 +2,6 @@ package memwatch
 
 import (
 	"runtime"
-	"time"
 
 	"github.com/streamd/streamd/server/internal/room"
 )
@@ -50,16 +49,14 @@ func (w *Watch) Remeasures() bool {
 
 // reserveAfterCollection is Reserve by a fresh measurement. Any goroutine may call it.
 func (w *Watch) reserveAfterCollection(size int) bool {
-	r, begun := &w.reservations, time.Now()
+	r := &w.reservations
 	fits := func(live int64) bool {
 		return room.Process{Limit: w.options.Limit(), Live: live}.Budget(0).TemporaryBytes > int64(size)
 	}
-	if w.options.SharedHeap || !fits(r.dataBytes.Load()+r.bytes.Load()) || begun.UnixNano() < r.collectAfter.Load() {
+	if w.options.SharedHeap || !fits(r.dataBytes.Load()+r.bytes.Load()) {
 		return false
 	}
-	runtime.GC()
-	if !fits(readHeap().live + growingBytes.Load()) { // clients that retry must not keep the server collecting
-		r.collectAfter.Store(begun.Add(5 * time.Since(begun)).UnixNano())
+	if !r.collections.makeRoom(func() bool { return fits(readHeap().live + growingBytes.Load()) }) {
 		return false
 	}
 	r.bytes.Add(int64(size))

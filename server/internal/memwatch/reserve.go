@@ -8,8 +8,8 @@ type reservations struct {
 	maxBytes atomic.Int64 // room.Budget.TemporaryBytes
 	refused  atomic.Bool  // a reservation was refused since memory was last given back
 
-	dataBytes    atomic.Int64 // keys and values when maxBytes was set
-	collectAfter atomic.Int64 // Unix time in ns before which reserveAfterCollection does nothing
+	dataBytes   atomic.Int64 // keys and values when maxBytes was set
+	collections forcedCollections
 }
 
 // Reserve reports whether the process has memory for size more bytes. If so, they count as used

@@ -1,11 +1,9 @@
 package memwatch
 
 import (
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
-	"time"
 
 	"github.com/streamd/streamd/server/internal/room"
 )
@@ -13,8 +11,8 @@ import (
 // results tracks the large results that commands compute. A result is reserved only while it is
 // built. Afterwards it is a value, a reply or garbage, and the next Fits measures it.
 type results struct {
-	building     atomic.Int64 // reserved bytes
-	collectAfter time.Time    // Fits forces no collection before
+	building    atomic.Int64 // reserved bytes
+	collections forcedCollections
 }
 
 // Fits reports whether a command may allocate size bytes now. It collects garbage if that is in the
@@ -32,29 +30,12 @@ func (w *Watch) Fits(size int64) (fits, soon bool) {
 		return true, false
 	case r.building.Load() > 0:
 		return false, true
-	case time.Now().Before(r.collectAfter):
-		return false, false
 	}
-	begun := time.Now()
-	runtime.GC()
-	fits = room.ResultFits(limit, inUse()+growingBytes.Load(), size)
-	if !fits { // clients that retry must not keep the server collecting
-		r.collectAfter = time.Now().Add(4 * time.Since(begun))
+	if !r.collections.makeRoom(func() bool { return room.ResultFits(limit, inUse()+growingBytes.Load(), size) }) {
 		return false, false
 	}
 	w.returnFreePages(size)
 	return true, false
-}
-
-// CopiesFit is Fits for the copies of a request. As in ReserveBuffer, garbage within the collector's
-// own limit is no reason to collect: that would count the request under way as live.
-func (w *Watch) CopiesFit(size int64) (fits, soon bool) {
-	resident, collectorLimit := readResident()
-	coming := size + w.results.building.Load() + growingBytes.Load()
-	if resident+coming <= collectorLimit && room.ResultFits(w.options.Limit(), w.Used(), coming) {
-		return true, false
-	}
-	return w.Fits(size)
 }
 
 // returnFreePages returns memory to the system if size bytes do not fit beside the free pages, which
