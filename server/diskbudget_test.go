@@ -43,6 +43,10 @@ func TestBacklogMayOutgrowItsSnapshot(t *testing.T) {
 	if checks := d.do("INFO checks"); !strings.Contains(checks, "disk space") {
 		t.Errorf("no finding: %s", checks)
 	}
+	d.pass(300)
+	d.until("the estimate is put to the test", func() bool {
+		return strings.Contains(strings.TrimPrefix(d.logged(), before), "the snapshot failed")
+	})
 }
 
 func TestReserveWithoutBundles(t *testing.T) {

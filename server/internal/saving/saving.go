@@ -41,7 +41,7 @@ type Options struct {
 	Replicated bool     // the server is a node of a cluster
 	Clock      func() time.Time
 	Background func(func()) // runs work on a goroutine of low priority
-	// CannotFit reports whether a snapshot is sure to fail for lack of disk space. It may be nil.
+	// CannotFit reports whether a snapshot is expected to fail for lack of disk space. It may be nil.
 	CannotFit func() bool
 }
 
@@ -72,7 +72,7 @@ type Saver struct {
 
 // New returns the Saver of a server that started at the given time.
 func New(host Host, o Options, started time.Time) *Saver {
-	return &Saver{host: host, options: o, last: started, lastSecs: -1}
+	return &Saver{host: host, options: o, last: started, lastTry: started, lastSecs: -1}
 }
 
 // Running returns a channel that is closed when the snapshot under way ends, nil if there is none.
@@ -122,12 +122,16 @@ func (v *Saver) StartEarly() bool {
 	return v.start(true) == nil // the error is in lastErr and in the log
 }
 
+// tryUnfitEvery is how often a snapshot begins in spite of Options.CannotFit, which is an estimate.
+const tryUnfitEvery = 5 * time.Minute
+
 // waits reports whether no automatic snapshot may begin now.
 func (v *Saver) waits() bool {
-	if v.running || v.options.Clock().Sub(v.lastTry) < 5*time.Second && v.lastErr != nil {
+	sinceTry := v.options.Clock().Sub(v.lastTry)
+	if v.running || sinceTry < 5*time.Second && v.lastErr != nil {
 		return true
 	}
-	if v.options.CannotFit != nil && v.options.CannotFit() {
+	if sinceTry < tryUnfitEvery && v.options.CannotFit != nil && v.options.CannotFit() {
 		return true // until it fails, it would take the room of the log
 	}
 	// A restart discards a partial copy, and the log is no larger than that copy.

@@ -68,9 +68,6 @@ func (s *Spiller) diskBudget(files *room.Files, hasBundles bool) room.Disk {
 		d.Reserve = min(d.Reserve, d.DefaultReserve) // a larger setting is meant for bundles
 		d.Lenient = !s.options.Replicated
 	}
-	if d.Lenient && d.Free < d.Reserve {
-		d.Jobs = s.countJobs()
-	}
 	return d
 }
 
@@ -96,6 +93,9 @@ func (s *Spiller) Stage() room.Stage { return s.reserve.stage }
 func (s *Spiller) checkReserve(hasBundles bool) {
 	files, known := s.measureFiles()
 	disk := s.diskBudget(&files, hasBundles)
+	if disk.Lenient && disk.Free < disk.Reserve {
+		disk.Jobs = s.countJobs()
+	}
 	percentage, _ := s.options.Settings.AutoRewrite()
 	logged := s.host.Shards()[0].Logged()
 	disk.Guarded = known && (hasBundles || s.options.Replicated || logged && percentage != 0 && files.WorthGuarding())

@@ -224,10 +224,11 @@ func (s *Spiller) Status() session.DiskStatus {
 	files, _ := s.measureFiles()
 	entries, _ := s.entryBytes()
 	lenient := s.reserve.own.Guarded && s.reserve.own.Lenient
-	reserve := s.diskBudget(&files, !lenient).Floor()
+	disk := s.diskBudget(&files, !lenient)
+	disk.Jobs = s.reserve.own.Jobs
 	return session.DiskStatus{
 		Bundles: n.Bundles, FileBytes: n.FileBytes, ReclaimableBytes: min(s.sweeps.reclaimable, n.FileBytes),
-		FreeBytes: free, ReserveBytes: reserve, Full: s.Full(), ExcessBytes: s.reserve.excess,
+		FreeBytes: free, ReserveBytes: disk.Floor(), Full: s.Full(), ExcessBytes: s.reserve.excess,
 		Reads: n.Reads, Damaged: n.Damaged, Healed: n.Healed, Stalls: n.Stalls, WriteErrors: n.WriteErrors,
 		StreamMemory: s.budget.memory, EntryBytes: entries, CachedBytes: n.CachedBytes, PendingBytes: n.PendingBytes,
 		RefusedMS: s.budget.refusedMS, LackedRoomMS: s.lackedRoomMS(),
