@@ -98,10 +98,10 @@ func (m *Machine) ReplayBatch(b *Batch) (index uint64, err error) {
 
 // Replay applies the ops of one frame of the log, which were carried out before. An op that is refused now was logged by
 // something that is not this machine: the state cannot be trusted after that.
-func (m *Machine) Replay(payload []byte) error { return m.ReplayIf(payload, nil) }
+func (m *Machine) Replay(payload []byte) error { return ReplayIf(m, payload, nil) }
 
-// ReplayIf is Replay, but stops before an op for which admit returns an error. admit may be nil.
-func (m *Machine) ReplayIf(payload []byte, admit func(*Machine, *Op) error) error {
+// ReplayIf is m.Replay, but stops before an op for which admit returns an error. admit may be nil.
+func ReplayIf(m *Machine, payload []byte, admit func(*Machine, *Op) error) error {
 	op := &m.replay
 	for len(payload) > 0 {
 		rest, err := DecodeOp(payload, op)

@@ -78,7 +78,7 @@ func (s replicaState) Commit(ops []byte) error {
 	if err := s.shard.PaceReplica(); err != nil {
 		return err
 	}
-	return asLack(bundles.Catch(func() error { return s.machine.ReplayIf(ops, s.shard.RoomToReplay) }))
+	return asLack(bundles.Catch(func() error { return machine.ReplayIf(s.machine, ops, s.shard.RoomToReplay) }))
 }
 
 // asLack turns the error for a damaged bundle into a journal.LackError.

@@ -172,7 +172,11 @@ func (s *Shard) noteAppended(err error) {
 // an error the ops in the frame are in doubt, and writes are refused until the journal is ready
 // again, which may be never.
 func (s *Shard) Commit() error {
-	if s.journal == nil || s.FrameBytes() == 0 {
+	if s.journal == nil {
+		return nil
+	}
+	if s.FrameBytes() == 0 {
+		s.resetFrame() // Expect or an undone script may have enlarged it
 		return nil
 	}
 	if s.group != nil {
@@ -184,9 +188,14 @@ func (s *Shard) Commit() error {
 		panic("shard: a frame larger than the log takes")
 	}
 	s.noteAppended(err)
+	s.resetFrame()
+	return err
+}
+
+// resetFrame empties the open frame, and frees a large one.
+func (s *Shard) resetFrame() {
 	if cap(s.frame) > 8*fullFrame {
 		s.frame = make([]byte, aof.HeaderSize, 64<<10)
 	}
 	s.frame = s.frame[:aof.HeaderSize]
-	return err
 }

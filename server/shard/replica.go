@@ -15,7 +15,7 @@ import (
 // Replay applies a frame that another node's shard appended, or this one's in a former life. After an error the state is not what the log says.
 func (s *Shard) Replay(ops []byte) error {
 	checks := s.Machine.Checks()
-	err := s.Machine.ReplayIf(ops, s.RoomToReplay)
+	err := machine.ReplayIf(s.Machine, ops, s.RoomToReplay)
 	if passed := s.Machine.Checks() - checks; passed > 0 && err == nil {
 		s.checks += passed
 		s.checkSeq, s.checkedAt = 0, s.group.Applying()
