@@ -32,15 +32,29 @@ func (s *Server) descriptors() (limit, own int, err error) {
 	if s.settings.ClusterEnabled() {
 		own += memberDescriptors
 	}
+	if relays(s.settings) {
+		own += loopDescriptors * len(s.loops)
+	}
 	if s.settings.HTTPPort() != 0 || s.opensConsolePort() {
 		own += http.MostConnections
 	}
 	return int(min(l.Cur, 1<<31)), own, nil
 }
 
+// relays reports whether this node relays clients to the leader.
+func relays(st *settings.Settings) bool { return st.ClusterEnabled() && st.StandalonePort() != 0 }
+
+// clientDescriptors returns how many descriptors one client may take.
+func clientDescriptors(st *settings.Settings) int {
+	if relays(st) {
+		return 2
+	}
+	return 1
+}
+
 // forwards returns how many connections to other nodes may be opened for clients.
 func forwards(st *settings.Settings) int {
-	if st.ClusterEnabled() && st.Forward() {
+	if st.ClusterEnabled() && st.Forward() || relays(st) {
 		return int(st.ForwardConnections())
 	}
 	return 0
@@ -55,17 +69,17 @@ func (s *Server) fitClients() error {
 	}
 	st := s.settings
 	wanted, far := st.MaxClients(), forwards(st)
-	room := limit - own
-	if wanted+far <= room {
+	room, each := limit-own, clientDescriptors(st)
+	if each*wanted+far <= room {
 		return nil
 	}
-	if room < 2 {
+	if room < 2*each {
 		return fmt.Errorf("the open file limit of %d is too low: the server needs %d, plus one for each client. "+
 			"Raise it with ulimit -n, or LimitNOFILE in the systemd unit",
 			limit, own)
 	}
 	far = min(far, room/2)
-	pairs := []settings.Pair{{Name: "maxclients", Value: strconv.Itoa(min(wanted, room-far))}}
+	pairs := []settings.Pair{{Name: "maxclients", Value: strconv.Itoa(min(wanted, (room-far)/each))}}
 	if far > 0 {
 		pairs = append(pairs, settings.Pair{Name: "cluster-forward-connections", Value: strconv.Itoa(far)})
 	}
@@ -74,7 +88,7 @@ func (s *Server) fitClients() error {
 	}
 	s.logger.Warn("maxclients was lowered to fit the open file limit: raise the limit with ulimit -n, "+
 		"or LimitNOFILE in the systemd unit",
-		"maxclients", st.MaxClients(), "wanted", wanted, "limit", limit, "needed", wanted+forwards(st)+own)
+		"maxclients", st.MaxClients(), "wanted", wanted, "limit", limit, "needed", each*wanted+forwards(st)+own)
 	return nil
 }
 
@@ -82,7 +96,8 @@ func (s *Server) fitClients() error {
 // have.
 func (s *Server) checkDescriptors() error {
 	limit, own, err := s.descriptors()
-	if maxClients := limit - own - forwards(s.settings); err == nil && s.settings.MaxClients() > maxClients {
+	maxClients := (limit - own - forwards(s.settings)) / clientDescriptors(s.settings)
+	if err == nil && s.settings.MaxClients() > maxClients {
 		return resp.Error(
 			fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d",
 				max(maxClients, 1)))

@@ -176,7 +176,7 @@ func shutdown(c *command.Ctx) {
 }
 
 func role(c *command.Ctx) {
-	if t := c.Node.Topology.Load(); t != nil {
+	if t := c.Node.TopologyFor(c.S); t != nil {
 		clusterRole(c, t)
 		return
 	}
@@ -192,7 +192,7 @@ func role(c *command.Ctx) {
 
 func failover(c *command.Ctx) {
 	switch {
-	case c.Node.ClusterMode():
+	case c.Node.ClusterModeFor(c.S):
 		c.W.Error(resp.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead."))
 	case len(c.Args) == 2 && resp.Is(c.Args[1], "ABORT"):
 		c.W.Error(resp.Error("ERR No failover in progress."))

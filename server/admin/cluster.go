@@ -66,7 +66,9 @@ func clusterRows() []command.Spec {
 
 func clustered(answer func(c *command.Ctx)) func(c *command.Ctx) {
 	return func(c *command.Ctx) {
-		if !c.Node.ClusterMode() {
+		// No client probes with our own subcommands, so our tools may use them at standalone-port.
+		own := strings.HasPrefix(c.Spec.Since, "0.")
+		if !c.Node.ClusterMode() || c.S.Standalone && !own {
 			c.W.Error(resp.ErrNoCluster)
 			return
 		}

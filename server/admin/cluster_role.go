@@ -12,8 +12,8 @@ import (
 
 // infoCluster tells of each shard what this node knows.
 func infoCluster(r *infoReport) {
-	r.flag("cluster_enabled", r.node.ClusterMode())
-	t := r.node.Topology.Load()
+	r.flag("cluster_enabled", r.node.ClusterModeFor(r.session))
+	t := r.node.TopologyFor(r.session)
 	if t == nil {
 		return
 	}
@@ -67,6 +67,8 @@ func infoPassedOn(r *infoReport) {
 	r.number("cluster_forward_in_doubt", n.Stats.ForwardDoubts)
 	r.number("cluster_forward_connections", n.Forwarding.Connections.Load())
 	r.number("cluster_forward_bytes", n.Forwarding.Bytes.Load())
+	r.number("cluster_relayed_clients", n.Relayed.Load())
+	r.number("cluster_standalone_clients", int64(n.Clients.Standalone()))
 	told, dropped := int64(0), n.Stats.MessagesDropped
 	if n.Messenger != nil {
 		sent, lost := n.Messenger.Notes()

@@ -37,6 +37,9 @@ func configGet(c *command.Ctx) {
 				return
 			}
 			seen[name] = true
+			if name == "cluster-enabled" && c.S.Standalone {
+				value = "no"
+			}
 			if !bytes.ContainsAny(pattern, "*?[") {
 				name = string(pattern) // a plain name comes back as it was spelled
 			}

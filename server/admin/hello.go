@@ -88,7 +88,7 @@ func writeHello(c *command.Ctx) {
 	if c.Node.ClusterMode() && !c.Node.HidesCluster(c.S) {
 		mode = "cluster"
 	}
-	if t := c.Node.Topology.Load(); t != nil {
+	if t := c.Node.TopologyFor(c.S); t != nil {
 		if _, replica := t.IsReplica(t.Self); replica {
 			role = "replica"
 		}

@@ -150,6 +150,9 @@ func infoServer(r *infoReport) {
 	if r.session.Sentinel {
 		mode, port = "sentinel", r.node.Settings.SentinelPort()
 	}
+	if r.session.Standalone {
+		port = r.node.Settings.StandalonePort()
+	}
 	executable, _ := os.Executable() // "" when the system does not tell
 	r.text("redis_version", resp.RedisVersion)
 	r.text("streamd_version", command.Version)
@@ -178,6 +181,10 @@ func infoServer(r *infoReport) {
 	r.text("executable", executable)
 	r.text("config_file", r.node.Settings.File())
 	r.zeros("io_threads_active")
+	if t := r.node.Topology.Load(); t != nil && r.session.Standalone {
+		r.number("streamd_shards", int64(len(t.Shards))) // our tools have to know
+		return
+	}
 	listeners := 0
 	for _, kind := range []struct {
 		name string
@@ -198,7 +205,7 @@ func infoClients(r *infoReport) {
 	keys, onNoKey := r.node.Host.BlockedKeys()
 	r.number("connected_clients", int64(r.node.Clients.Count()))
 	links := 0
-	if t := r.node.Topology.Load(); t != nil {
+	if t := r.node.TopologyFor(r.session); t != nil {
 		for i := range t.Nodes {
 			links += len(t.Nodes[i].Links)
 		}
@@ -390,7 +397,7 @@ func infoReplication(r *infoReport) {
 		return
 	}
 	offset, replid := int64(0), r.node.RunID
-	if t := r.node.Topology.Load(); t != nil {
+	if t := r.node.TopologyFor(r.session); t != nil {
 		offset = infoClusterReplication(r, t)
 		if shard := t.MainShard(t.Self); shard >= 0 {
 			replid = t.Shards[shard].ID // the history that all its replicas share

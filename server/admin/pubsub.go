@@ -32,7 +32,7 @@ func pubsubRows() []command.Spec {
 			Summary: "Ends subscriptions by pattern, all if none is named.", Complexity: "O(N) for N patterns",
 			Traits: listener, Local: unsubscriber(session.Pattern, "punsubscribe")},
 		{Name: "ssubscribe", Arity: -2, Flags: listen | command.DenyOOM, Since: "7.0.0", Args: "shardchannel [shardchannel ...]", Keys: slots(-1), Channels: command.ChannelAll,
-			Summary: "Subscribes to shard channels, in a cluster at the leader of their slot.", Complexity: perName,
+			Summary: "Subscribes to shard channels, in a cluster at a replica of their shard.", Complexity: perName,
 			Traits: listener, Local: subscriber(session.ShardChannel, "ssubscribe")},
 		{Name: "sunsubscribe", Arity: -1, Flags: listen, Since: "7.0.0", Args: "[shardchannel [shardchannel ...]]", Keys: slots(-1),
 			Summary: "Ends subscriptions to shard channels, all if none is named.", Complexity: perName,
@@ -42,7 +42,7 @@ func pubsubRows() []command.Spec {
 			Traits: publisher, Local: publish},
 		{Name: "spublish", Arity: 3, Flags: publishing, Since: "7.0.0", Args: "shardchannel message", Keys: slots(0), Channels: command.ChannelFirst,
 			Summary: "Sends a message to those who listen to a shard channel now.", Complexity: "O(N) for N subscribers",
-			Traits: publisher, Local: func(c *command.Ctx) { c.W.Int(int64(c.Node.PubSub.PublishShard(c.Args[1], c.Args[2]))) }},
+			Traits: publisher, Local: publishShard},
 		{Name: "pubsub", Arity: -2, Since: "2.8.0", Container: true,
 			Summary: "Tells who listens to what.", Complexity: "See its subcommands"},
 		{Name: "pubsub|channels", Arity: -2, Flags: report, Since: "2.8.0", Args: "[pattern]",
@@ -73,6 +73,11 @@ func pubsubRows() []command.Spec {
 func publish(c *command.Ctx) {
 	c.Node.Spread(c.Args[1], c.Args[2])
 	c.W.Int(int64(c.Node.PubSub.Publish(c.Args[1], c.Args[2])))
+}
+
+func publishShard(c *command.Ctx) {
+	c.Node.SpreadShard(c.Args[1], c.Args[2])
+	c.W.Int(int64(c.Node.PubSub.PublishShard(c.Args[1], c.Args[2])))
 }
 
 // subscriber returns a command that subscribes to each of its arguments, with a confirmation for

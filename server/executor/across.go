@@ -12,9 +12,9 @@ import (
 )
 
 // In a cluster with several shards, a command that names no key covers all shards that this node
-// leads, as it covers the slots of a node in Redis Cluster. For READONLY connections, and on a node
-// that leads no shard, it covers all shards that the node holds. The reply waits for every shard
-// whose state it reports.
+// leads, as it covers the slots of a node in Redis Cluster. For READONLY connections, for clients
+// of standalone-port, and on a node that leads no shard, it covers all shards that the node holds.
+// The reply waits for every shard whose state it reports.
 
 const errFlushQueued resp.Error = "ERR FLUSHALL, FLUSHDB and XPOLICY are not allowed in a transaction of a cluster with several shards"
 
@@ -24,7 +24,7 @@ func (ex *Executor) shown(s *session.Session) (list []*shard.Shard) {
 	if t == nil || len(t.Shards) == 0 {
 		return nil // this node does not know yet which nodes have which shards
 	}
-	held := s.ReadOnly || !t.Leads(t.Self)
+	held := s.ReadOnly || s.Standalone || !t.Leads(t.Self)
 	for _, sh := range ex.shards[:min(len(ex.shards), len(t.Shards))] {
 		if sh.Leads() || sh.Split == shard.Paused || held && t.Holds(sh.At) || !held && t.Shards[sh.At].Leader == t.Self {
 			list = append(list, sh)
@@ -75,6 +75,9 @@ func (ex *Executor) runAcross(c *call) Outcome {
 	_, err := c.spec.Parse(c.args, op)
 	if err = ex.clusterRefuses(ex.node.Topology.Load(), op, err); err == nil && c.spec.Cluster == nil {
 		err = ex.presentableAcross(s, c.spec.Flags) // again, in case EXEC runs the command later
+		if err == nil && s.Standalone && !coversAllShards(ex.node.Topology.Load(), c.spec.Flags) {
+			err = errShardsElsewhere
+		}
 	}
 	if err == nil && op.Minutes != nil {
 		err = ex.warnings.checkMinutes(op, ex.shards...)

@@ -135,7 +135,8 @@
 // arrives, the executor answers the parked commands that now belong to another node.
 //
 // Sessions on sentinel-port have their own gate and command table, and get their answers from the
-// topology (sentinel.go).
+// topology (sentinel.go). Sessions of standalone-port pass the usual gate, but lose their
+// connection instead of getting the error of a failover (standalone.go).
 //
 // # Several shards
 //

@@ -41,6 +41,9 @@ func (ex *Executor) Execute(s *session.Session, args [][]byte) Outcome {
 	if s.Task != 0 && out != Again {
 		ex.tasks.begun(s)
 	}
+	if s.Standalone {
+		ex.standalone.checkReply(s, c.spec, before)
+	}
 	ex.answered(s, before, c.seen, c.changes)
 	if out == Again {
 		s.SkipNext = s.Skipping

@@ -142,6 +142,7 @@ type Executor struct {
 	holds       keyHolds
 	forward     forwarding
 	sentinel    sentinelPort
+	standalone  standalonePort
 	reads       followerReads
 }
 

@@ -58,6 +58,9 @@ func (ex *Executor) Hop() *Hop { return &ex.forward.hop }
 // elsewhere tells what becomes of a command for which route said err, where commands are forwarded: errElsewhere, errSettled, or err.
 func (f *forwarding) elsewhere(t *session.Topology, c *call, err error) error {
 	s, spec := c.s, c.spec
+	if s.Standalone && s.Track.On() && isMoved(err) {
+		return errTrackedElsewhere
+	}
 	if seesNodes(s) && (err != nil || !flushesElsewhere(t, s, spec)) {
 		return err
 	}
@@ -135,11 +138,7 @@ func (f *forwarding) toward(t *session.Topology, s *session.Session, node int, e
 		node = hint
 	}
 	n := &t.Nodes[node]
-	st, port := f.node.Settings, n.Port
-	secure := n.TLSPort != 0 && st.TLSPort() != 0 && (port == 0 || st.TLSCluster())
-	if secure {
-		port = n.TLSPort
-	}
+	port, secure := n.PortForNodes(f.node.Settings)
 	ip, bad := netip.ParseAddr(n.IP)
 	if bad != nil || port < 1 || port > 65535 {
 		return err

@@ -69,6 +69,9 @@ func (ex *Executor) dispatch(c *call) Outcome {
 	}
 	if away {
 		if err := ex.forward.roomToForward(c); err != nil {
+			if ex.standalone.awaitsRoom(c, err) {
+				return Again
+			}
 			ex.reject(s, spec, err)
 			return Done
 		}
@@ -94,7 +97,7 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 		return Again
 	case lacksMemory(err) && !ex.loading && ex.pressure.awaitsMemory(c):
 		return Again
-	case ex.leaderWait.park(c, ex.several() && !c.placed, err):
+	case ex.leaderWait.park(c, ex.several() && !c.placed, err), ex.standalone.awaitsRoom(c, err):
 		return Again
 	default:
 		if c.cross && err == resp.ErrCrossSlot {
@@ -182,7 +185,7 @@ func (ex *Executor) admit(c *call) error {
 // out here, errElsewhere if it is to be forwarded.
 func (ex *Executor) admitInCluster(cluster *session.Topology, c *call, flags command.Flags) error {
 	err := ex.route(cluster, c)
-	if c.s.Upstream.Watches || ex.node.Settings.Forward() && !cluster.Sole() {
+	if c.s.Upstream.Watches || !cluster.Sole() && ex.node.Forwards(c.s) {
 		err = ex.forward.elsewhere(cluster, c, err)
 	}
 	if err == nil && c.spec.AtLeaderOf != nil && c.spec.AtLeaderOf(c.args) >= 0 && !c.shard.Leads() {
@@ -258,6 +261,9 @@ func roomFor(c *call) error {
 // transaction fail. A refused EXEC ends the transaction and answers EXECABORT, also without MULTI.
 func (ex *Executor) reject(s *session.Session, spec *command.Spec, err error) {
 	s.Behind.Command = 0
+	if ex.standalone.hides(s, err) {
+		return
+	}
 	if spec != nil {
 		ex.node.Stats.Rejected(spec.ID)
 	}

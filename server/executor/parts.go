@@ -61,6 +61,7 @@ func (ex *Executor) makeParts() {
 		ticks:          &ex.ticks,
 		mayHaveWriters: true,
 	}
+	ex.standalone = standalonePort{host: h, node: node, tasks: &ex.tasks, ticks: &ex.ticks, splits: &ex.splits}
 	ex.reads = followerReads{node: node, tasks: &ex.tasks, awaited: map[int]bool{}, overdue: map[int]uint64{}}
 	ex.turns = pieceScheduler{sooner: o.Sooner}
 	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, timed: &ex.timed}

@@ -22,6 +22,9 @@ func (ex *Executor) route(t *session.Topology, c *call) error {
 	if sole && spec.OneKey() {
 		return nil
 	}
+	if s.Standalone && spec.Flags&command.PubSub != 0 {
+		return nil // these clients are all at this node, whatever the shard of their channel
+	}
 	if t.Waiting != "" && len(t.Shards) > 0 && touchesData(s, spec) {
 		return resp.ErrSlotNotServed // who may do what is not known yet
 	}
@@ -55,10 +58,13 @@ func slotOf(c *call) (slot int, cross bool, flags command.Flags) {
 	switch s, spec := c.s, c.spec; {
 	case len(spec.Keys) > 0:
 		slot, cross = spec.Slot(c.args)
+		if spec.Flags&command.PubSub != 0 && spec.Traits.Has(command.Publishes) {
+			return slot, cross, spec.Flags | command.Write // the leader orders the messages
+		}
 		return slot, cross, spec.Flags
 	case spec.Step == command.StepExec && s.Multi:
 		flags = command.Flags(s.QueueFlags)
-		if flags&command.PubSub != 0 { // shard channels, which replicas do not serve, beside keys
+		if flags&command.PubSub != 0 { // only leaders serve shard channels in a transaction
 			flags = flags&^command.PubSub | command.Write
 		}
 		slot, cross = queueSlot(s.Queue)
@@ -139,7 +145,9 @@ func (ex *Executor) place(t *session.Topology, s *session.Session, slot int, cro
 	if leader == t.Self {
 		return nil
 	}
-	// Shard channels are served by leaders alone: nothing carries messages between the nodes of a shard.
+	if channels && !writes && hearsShardChannels(t, at) {
+		return nil
+	}
 	if ex.sentinel.readsReplica(s) && !writes && !channels && t.Holds(at) && !ex.stale(at) {
 		return nil
 	}
@@ -148,6 +156,11 @@ func (ex *Executor) place(t *session.Topology, s *session.Session, slot int, cro
 	}
 	ex.forward.movedTo, ex.forward.movedShard = leader, at
 	return ex.node.Moved(s, slot, &t.Nodes[leader])
+}
+
+// hearsShardChannels reports whether this node serves the subscribers of a shard as a follower.
+func hearsShardChannels(t *session.Topology, at int) bool {
+	return t.Level >= session.ShardMessagesLevel && t.Holds(at) && !t.Shards[at].Lost
 }
 
 // elected tells that this node leads a shard that others are still said to lead. They send clients here already, who would go to and fro
@@ -201,6 +214,7 @@ func (ex *Executor) SetTopology(t *session.Topology) {
 		ex.sources.ResumeLink(sh)
 	}
 	ex.sentinel.followMaster(t)
+	ex.standalone.followMaster(t)
 	ex.leaderFound(t)
 	if t == nil || before != nil && t.ServesLike(before) {
 		return
@@ -213,7 +227,7 @@ func (ex *Executor) releaseClients(t, before *session.Topology) {
 	ex.release(t, before)
 	ex.node.PubSub.Revoke(func(channel []byte) bool {
 		at := t.ShardOf(machine.Slot(channel))
-		return at < 0 || t.Shards[at].Leader != t.Self && !ex.splits.keepsClients(at)
+		return at < 0 || t.Shards[at].Leader != t.Self && !hearsShardChannels(t, at) && !ex.splits.keepsClients(at)
 	})
 	ex.node.Tracking.Flush()
 }
@@ -241,7 +255,7 @@ func (ex *Executor) release(t, before *session.Topology) {
 			if err = ex.place(t, w.s, machine.Slot(w.op.Args[0]), false, w.spec.Flags); ex.orphaned(w.shard) && err == resp.ErrClusterDown {
 				err = nil // perhaps there is a leader in a moment
 			}
-			if isMoved(err) && ex.node.Settings.Forward() && !seesNodes(w.s) {
+			if isMoved(err) && ex.node.Forwards(w.s) && !seesNodes(w.s) {
 				if ex.sendOn(w) {
 					continue
 				}

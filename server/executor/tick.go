@@ -75,6 +75,7 @@ func (ex *Executor) Tick() {
 	ex.tickOrphans()
 	ex.tasks.tick()
 	ex.sentinel.tick()
+	ex.standalone.tick()
 	if len(ex.parked.syncs) > 0 {
 		ex.tickSyncs()
 	}

@@ -99,6 +99,9 @@ func (ex *Executor) letGo(w *waiter, before int) {
 // goOn sends the reply of a command that was parked, and lets its connection take the next request.
 // before and seen are passed to answered.
 func (ex *Executor) goOn(s *session.Session, spec *command.Spec, before int, seen uint64) {
+	if s.Standalone {
+		ex.standalone.checkReply(s, spec, before)
+	}
 	ex.answered(s, before, seen, spec.Flags&command.Write != 0)
 	ex.node.Tracking.AfterCommand(s)
 	s.LastMS = ex.nowMS
@@ -253,7 +256,7 @@ func (ex *Executor) answerWaiter(w *waiter) bool {
 		if ex.node.Tracking.Wants(s) {
 			ex.node.Tracking.Remember(s, w.op.Args)
 		}
-	case sh.Writable() != nil:
+	case sh.Writable() != nil && (!s.Standalone || !sh.Overloaded()): // its next command will wait instead
 		s.W.Error(sh.Writable())
 	default:
 		if err := ex.pressure.roomToServe(w); err != nil {

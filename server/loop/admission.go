@@ -28,7 +28,7 @@ const errAddressFull resp.Error = "ERR max number of clients of this address rea
 // if it may connect. The caller holds the lock.
 func (ln *Listener) mayConnect(c *conn, loopback bool) resp.Error {
 	n := c.l.node
-	st, count := n.Settings, n.Clients.Count()
+	st, count := n.Settings, n.Clients.Count()+int(n.Relayed.Load())
 	from := session.Source(c.remote)
 	limit := st.MaxClientsPerAddress()
 	switch {
@@ -44,10 +44,16 @@ func (ln *Listener) mayConnect(c *conn, loopback bool) resp.Error {
 	case loopback || ln.hasPriority(c):
 		return ""
 	case count >= st.MaxClients()-st.ReservedClients():
+		if ln.postpones(c, resp.ErrMaxClients) {
+			return ""
+		}
 		ln.tell(&ln.toldFull, "only the connections of maxclients-reserved are left: other connections are refused",
 			c.remote)
 		return resp.ErrMaxClients
 	case limit > 0 && n.Clients.CountFrom(from) >= limit:
+		if ln.postpones(c, errAddressFull) {
+			return ""
+		}
 		n.Stats.AddressRejected++
 		ln.tell(&ln.toldCrowd, "maxclients-per-address is reached: connections are refused", c.remote)
 		return errAddressFull

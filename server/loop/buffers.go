@@ -50,3 +50,26 @@ func (l *Loop) release(b []byte) {
 		wideBuffers[doublings(size)-1].Put(&empty)
 	}
 }
+
+// scratch has the buffers for output and for TLS that one goroutine uses again and again.
+type scratch struct {
+	outs   [][]byte // free output buffers
+	sealed []byte   // room for the encrypted input of a socket
+}
+
+// outBuffer returns a free output buffer, or nil.
+func (s *scratch) outBuffer() []byte {
+	if n := len(s.outs); n > 0 {
+		b := s.outs[n-1]
+		s.outs = s.outs[:n-1]
+		return b
+	}
+	return nil
+}
+
+// recycle keeps an output buffer for reuse unless it is large.
+func (s *scratch) recycle(b []byte) {
+	if cap(b) > 0 && cap(b) <= keepOut && len(s.outs) < 4*batchConns {
+		s.outs = append(s.outs, b[:0])
+	}
+}

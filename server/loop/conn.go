@@ -81,6 +81,7 @@ type conn struct {
 	going       bool // in Loop.going
 	closing     bool // close once out is sent
 	sentinel    bool // connected to sentinel-port
+	standalone  bool // connected to standalone-port, here or at another node
 	seeksMaster bool // Session.SeeksMaster after the last command, for use without the lock
 	replyLost   bool // see settled
 
@@ -93,6 +94,8 @@ type conn struct {
 	closeNow            bool   // drop output and close
 	reason              string // why it is being closed; "" the client did
 	queryLen, queryFree int    // for CLIENT LIST
+
+	newcomer *newcomer // nil unless a relay's greeting may come; guarded by the lock too
 
 	// What waits to be sent, for CLIENT LIST: the loop tells it when that changes.
 	shownText, shownChunks atomic.Int64
@@ -184,7 +187,7 @@ func (c *conn) fill() {
 	}
 	c.l.reads++
 	room := c.in[len(c.in):min(len(c.in)+mostRead, cap(c.in))]
-	n, err := c.tls.receive(c.l, c.fd, room)
+	n, err := c.tls.receive(&c.l.scratch, c.fd, room)
 	switch {
 	case n > 0:
 		c.in = c.in[:len(c.in)+n]
@@ -236,6 +239,9 @@ func (c *conn) makeRoom() bool {
 func (c *conn) execute() {
 	if c.closed {
 		return
+	}
+	if c.newcomer != nil && !c.s.CloseAfter {
+		c.takeGreeting()
 	}
 	if c.eof && !c.s.CloseAfter && !c.s.Task.Prepares() && !c.waitsBriefly() && (c.parked && !c.forwarder.busy() || c.forwarder.blocks()) {
 		c.abandon()
@@ -485,7 +491,8 @@ func (c *conn) shut() {
 	c.l.executor.Memory().Released(c.s.Memory())
 	c.l.executor.Drop(c.s)
 	c.l.conns.remove(c)
-	c.tls.close(c.l, c.fd)
+	c.tls.close(&c.l.scratch, c.fd)
+	c.linger()
 	c.l.poller.close(c.fd)
 	c.l.release(c.in)
 	c.in, c.start = nil, 0

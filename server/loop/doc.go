@@ -85,4 +85,16 @@
 //
 // A former leader may fall silent without closing the connection. The loop then closes it after
 // 6 s, or after 1.5 s for a blocked client.
+//
+// # Relaying
+//
+//	client ══▶ standalonePort ── tunnel ══▶ client port of the leader ── conn
+//
+// The leader of the first shard serves a client of standalone-port like any other. Another node
+// connects to that leader, describes the client in a signed greeting (relaygreeting.go), and gives
+// both sockets to a relay. That takes a goroutine for each new client, and one for each loop's
+// relay.
+//
+// The leader ends these connections when it stops leading, because only it knows which commands
+// ran (dismissal.go). The relay ends them if the leader is silent.
 package loop

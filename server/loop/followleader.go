@@ -14,7 +14,7 @@ import (
 // keepRequest keeps a copy of the request that has just been parked, if it could be sent again.
 func (c *conn) keepRequest(args [][]byte, sizeBytes int) {
 	u := &c.s.Upstream
-	if !c.l.settings.Forward() || sizeBytes > wholeBytes || c.s.Skipping || executor.HasMarks(args) {
+	if !c.l.node.Forwards(c.s) || sizeBytes > wholeBytes || c.s.Skipping || executor.HasMarks(args) {
 		u.Parked = nil
 		return
 	}

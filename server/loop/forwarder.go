@@ -328,6 +328,7 @@ func (r *forwarder) refuse(st *step, line []byte) bool {
 	if bytes.HasPrefix(line, []byte("-MOVED")) {
 		r.renew(st)
 	}
+	r.outwaitOverload(st, line)
 	switch {
 	case !passing(line), r.c.s.RefuseWrites && st.hop.Writes:
 		return false

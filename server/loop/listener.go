@@ -18,24 +18,26 @@ import (
 
 // Listener accepts connections for a set of loops, on the first of them.
 type Listener struct {
-	loops     []*Loop
-	next      int
-	sockets   map[int]string // descriptor → path of unix sockets, "" of others
-	sentinels map[int]bool   // descriptors of sentinel-port
-	addrs     []string
-	logger    *slog.Logger
-	retryAt   time.Time // no connection is accepted before; zero: no trouble
+	loops   []*Loop
+	next    int
+	sockets map[int]string   // descriptor → path of unix sockets, "" of others
+	kinds   map[int]portKind // by descriptor
+	addrs   []string
+	logger  *slog.Logger
+	retryAt time.Time // no connection is accepted before; zero: no trouble
 
 	toldDenied, toldFull, toldCrowd time.Time // when the log was last told of refusals: protected mode, maxclients, maxclients-per-address
 	tls                             greeter
+
+	standalone *standalonePort // nil without that port, and outside of clusters
 }
 
 // portKind says how the clients of a listening socket are served.
-type portKind struct{ secure, sentinel bool }
+type portKind struct{ secure, sentinel, standalone bool }
 
 // Listen opens the TCP addresses (host:port) and, if not empty, the unix socket at path with its permissions.
 func Listen(loops []*Loop, tcp []string, path string, perm os.FileMode, logger *slog.Logger) (*Listener, error) {
-	ln := &Listener{loops: loops, sockets: map[int]string{}, sentinels: map[int]bool{}, tls: greeter{sockets: map[int]bool{}}, logger: logger}
+	ln := &Listener{loops: loops, sockets: map[int]string{}, kinds: map[int]portKind{}, tls: greeter{sockets: map[int]bool{}}, logger: logger}
 	for _, addr := range tcp {
 		if err := ln.listenTCP(addr, portKind{}); err != nil {
 			_ = ln.Close()
@@ -59,7 +61,7 @@ func (ln *Listener) listenTCP(addr string, kind portKind) error {
 		return fmt.Errorf("listen on %s: %w", addr, err)
 	}
 	f, err := l.(*net.TCPListener).File()
-	if !kind.sentinel {
+	if !kind.sentinel && !kind.standalone {
 		ln.addrs = append(ln.addrs, l.Addr().String())
 	}
 	_ = l.Close()
@@ -120,7 +122,7 @@ func (ln *Listener) add(f *os.File, path string, kind portKind) error {
 		_ = unix.Close(fd)
 		return err
 	}
-	ln.sockets[fd], ln.sentinels[fd] = path, kind.sentinel
+	ln.sockets[fd], ln.kinds[fd] = path, kind
 	if kind.secure {
 		ln.tls.sockets[fd] = true
 	}
@@ -139,7 +141,7 @@ func takeOver(f *os.File) (fd int, err error) {
 // Addrs returns the addresses for clients of the data.
 func (ln *Listener) Addrs() []string { return ln.addrs }
 
-// Close stops accepting; may be called twice. Call it when the first loop has stopped.
+// Close stops accepting; may be called twice. Call it when the loops have stopped.
 func (ln *Listener) Close() error {
 	for fd, path := range ln.sockets {
 		ln.loops[0].poller.close(fd)
@@ -148,6 +150,9 @@ func (ln *Listener) Close() error {
 		}
 	}
 	ln.sockets = nil
+	if ln.standalone != nil {
+		ln.standalone.close()
+	}
 	return nil
 }
 
@@ -174,10 +179,10 @@ func (ln *Listener) accept(fd int) {
 			return
 		}
 		if ln.tls.sockets[fd] {
-			ln.greet(nfd, sa, ln.sentinels[fd])
+			ln.greet(nfd, sa, ln.kinds[fd])
 			continue
 		}
-		ln.welcome(nfd, sa, ln.sockets[fd], nil, ln.sentinels[fd])
+		ln.welcome(nfd, sa, ln.sockets[fd], nil, ln.kinds[fd])
 	}
 }
 
@@ -202,34 +207,61 @@ func (ln *Listener) watch(events uint32) {
 	}
 }
 
+func (ln *Listener) newConn(l *Loop, fd int, remote string, kind portKind) *conn {
+	c := &conn{l: l, fd: fd, remote: remote, sentinel: kind.sentinel, standalone: kind.standalone}
+	if !kind.sentinel && !kind.standalone && l.node.Topology.Load() != nil {
+		c.newcomer = &newcomer{listener: ln}
+	}
+	return c
+}
+
 // welcome makes a connection of an accepted socket, or refuses it. secure is its encryption, nil for none.
-func (ln *Listener) welcome(fd int, sa unix.Sockaddr, path string, secure *tlsLayer, sentinel bool) {
+func (ln *Listener) welcome(fd int, sa unix.Sockaddr, path string, secure *tlsLayer, kind portKind) {
 	l := ln.loops[ln.next%len(ln.loops)]
 	ln.next++
-	c := &conn{l: l, fd: fd, remote: addrString(sa, path), tls: secure, sentinel: sentinel}
+	c := ln.newConn(l, fd, addrString(sa, path), kind)
+	c.tls = secure
 	local, _ := unix.Getsockname(fd)
 	c.local = addrString(local, path)
-	if path == "" {
-		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
-		keepAlive(fd, l.settings.TCPKeepAlive())
-		limitUnsent(fd)
-		if isLoopback(sa) {
-			unpaced(fd)
-		}
+	o := origin{
+		remote:     c.remote,
+		local:      c.local,
+		loopback:   path != "" || isLoopback(sa),
+		unix:       path != "",
+		secure:     secure != nil,
+		commonName: secure.commonName(),
+	}
+	if !o.unix {
+		tune(fd, l.settings, o.loopback)
 	}
 	l.executor.Lock()
 	defer l.executor.Unlock()
-	loopback := path != "" || isLoopback(sa)
-	if refusal := ln.mayConnect(c, loopback); refusal != "" {
-		ln.refuse(c, refusal)
-		return
+	switch refusal := ln.mayConnect(c, o.loopback); {
+	case refusal != "":
+		l.node.Stats.ConnectionsRejected++
+		c.closeUnserved(refusal)
+	case c.standalone && ln.standalone != nil && !ln.standalone.servedHere():
+		ln.standalone.begin(c, o)
+	default:
+		c.join(&o)
 	}
-	c.s = &session.Session{Conn: c, Local: loopback, Unix: path != "", TLS: secure != nil, Sentinel: sentinel, Shares: true}
-	c.s.W.Piece = pieceBytes
-	l.node.Join(c.s)
-	if name := secure.commonName(); name != "" && l.settings.CertificateUsers() && !sentinel {
-		l.node.LoginByCertificate(c.s, name)
+}
+
+// tune sets the options of a TCP socket that carries a client's traffic.
+func tune(fd int, st *settings.Settings, loopback bool) {
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
+	keepAlive(fd, st.TCPKeepAlive())
+	limitUnsent(fd)
+	if loopback {
+		unpaced(fd)
 	}
+}
+
+// join gives an admitted connection to its loop. The caller holds the lock.
+func (c *conn) join(o *origin) {
+	l := c.l
+	c.openSession(o)
+	c.limitPostponement()
 	l.node.Stats.ConnectionsReceived++
 	l.joining = append(l.joining, c)
 	if !l.running {
@@ -237,11 +269,32 @@ func (ln *Listener) welcome(fd int, sa unix.Sockaddr, path string, secure *tlsLa
 	}
 }
 
-func (ln *Listener) refuse(c *conn, e resp.Error) {
-	l := ln.loops[0]
-	l.node.Stats.ConnectionsRejected++
-	_, _ = c.tls.send(l, c.fd, []byte("-"+string(e)+"\r\n"))
-	c.tls.close(l, c.fd)
+// openSession registers the client of c. The caller holds the lock.
+func (c *conn) openSession(o *origin) {
+	c.s = &session.Session{
+		Conn:       c,
+		Local:      o.loopback,
+		Unix:       o.unix,
+		TLS:        o.secure,
+		Sentinel:   c.sentinel,
+		Standalone: c.standalone,
+		RelayedBy:  o.relay,
+		Shares:     true,
+	}
+	c.s.W.Piece = pieceBytes
+	c.l.node.Join(c.s)
+	if o.commonName != "" && c.l.settings.CertificateUsers() && !c.sentinel {
+		c.l.node.LoginByCertificate(c.s, o.commonName)
+	}
+}
+
+// closeUnserved closes a connection that no loop has, after the refusal if there is one.
+func (c *conn) closeUnserved(refusal resp.Error) {
+	var own scratch
+	if refusal != "" {
+		_, _ = c.tls.send(&own, c.fd, []byte("-"+string(refusal)+"\r\n"))
+	}
+	c.tls.close(&own, c.fd)
 	_ = unix.Close(c.fd)
 }
 

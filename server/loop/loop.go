@@ -38,13 +38,14 @@ type Loop struct {
 	settings *settings.Settings
 	logger   *slog.Logger
 	listen   *Listener // accepts on this loop; nil on others
+	relay    *relay    // nil without standalone-port, and outside of clusters
 	ticks    bool      // this loop runs the executor's timer
 
 	poller  poller
 	conns   connTable
 	buffers [][]byte // free read buffers of readBytes
-	outs    [][]byte // free output buffers
-	room    resp.Room
+	scratch
+	room resp.Room
 
 	output   outputBudget
 	laggards laggards
@@ -87,7 +88,6 @@ type Loop struct {
 	certs  *certs.Store // nil without
 	turns  turns        // of handshakes, shared by all loops
 	shakes handshakes
-	sealed []byte // room for what a socket has
 
 	draining bool // takes no input any more
 
@@ -384,6 +384,9 @@ func (l *Loop) commit() {
 		if c.closeNow {
 			c.shut()
 		} else if !c.closed {
+			if c.s.Dismissed {
+				c.forwarder.end() // its remaining commands only wait
+			}
 			c.rearm()
 			l.sending = append(l.sending, c)
 		}

@@ -94,6 +94,9 @@ func (c *conn) emit(b []byte, index uint64, answers int, spans []session.ReplySp
 	if len(b) == 0 || c.closed {
 		return
 	}
+	if answers > 0 && c.hidesReply(b) {
+		index, spans = lostIndex, nil
+	}
 	c.put(b, false, index, answers, spans)
 	if !c.overLimit() {
 		c.noteSlow()
@@ -194,7 +197,7 @@ func (c *conn) writeChunks() {
 // writeOnce gives the socket what it takes of the first chunk, and reports whether it may take more.
 func (c *conn) writeOnce() (more bool) {
 	c.l.writes++
-	n, err := c.tls.send(c.l, c.fd, c.out[c.sent:c.free])
+	n, err := c.tls.send(&c.l.scratch, c.fd, c.out[c.sent:c.free])
 	c.l.sent += sendCost
 	if n > 0 {
 		c.sent += n
@@ -314,21 +317,4 @@ func (c *conn) isStuck(now time.Time) bool {
 		c.stuckAt, c.stuck = left, now
 	}
 	return now.Sub(c.stuck) > stuckFor
-}
-
-// outBuffer returns a free output buffer, or nil.
-func (l *Loop) outBuffer() []byte {
-	if n := len(l.outs); n > 0 {
-		b := l.outs[n-1]
-		l.outs = l.outs[:n-1]
-		return b
-	}
-	return nil
-}
-
-// recycle keeps an output buffer for reuse unless it is large.
-func (l *Loop) recycle(b []byte) {
-	if cap(b) > 0 && cap(b) <= keepOut && len(l.outs) < 4*batchConns {
-		l.outs = append(l.outs, b[:0])
-	}
 }

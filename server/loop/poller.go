@@ -29,6 +29,21 @@ type poller interface {
 	free()
 }
 
+// rewatch changes the events of a socket. One without events is not watched at all, or its end would
+// be reported again and again.
+func rewatch(p poller, fd int, before, events uint32) error {
+	switch {
+	case events == before:
+	case events == 0:
+		p.remove(fd)
+	case before == 0:
+		return p.add(fd, events)
+	default:
+		p.change(fd, events)
+	}
+	return nil
+}
+
 // event reports the state of a socket, as a combination of the constants below.
 type event struct {
 	events uint32

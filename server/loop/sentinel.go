@@ -25,13 +25,16 @@ func (ln *Listener) ListenSentinel(addrs []string, secure bool) error {
 }
 
 // settled is Executor.Settled for the output of c. The output of the Sentinel port tells nothing
-// about the data, so it waits for nothing. A client that seeks the master does not know TRYAGAIN
-// and INDOUBT: its output stops before such an error, and writeChunks hangs up.
+// about the data, so it waits for nothing. Clients of Sentinel and of standalone-port do not know
+// TRYAGAIN and INDOUBT: their output stops before such an error, and writeChunks hangs up.
 func (c *conn) settled(w executor.Wait) (known bool, fate error) {
 	if c.sentinel {
 		return true, nil
 	}
-	if known, fate = c.l.executor.Settled(w); fate != nil && c.seeksMaster {
+	if w.Index != lostIndex {
+		known, fate = c.l.executor.Settled(w)
+	}
+	if w.Index == lostIndex || fate != nil && (c.seeksMaster || c.standalone && c.l.executor.Replicated()) {
 		c.replyLost = true
 		return false, nil
 	}

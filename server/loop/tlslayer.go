@@ -23,7 +23,7 @@ const (
 )
 
 // tlsLayer encrypts a socket of the loop. A nil tlsLayer passes the data on without encryption.
-// Only the loop's goroutine uses it.
+// Only the goroutine of its loop or relay uses it.
 //
 // crypto/tls expects a connection on which it can block. Here it gets memory instead (tlsWire): the
 // loop puts received data there before crypto/tls reads, and sends the written data afterwards.
@@ -36,25 +36,25 @@ type tlsLayer struct {
 	ended error // why no more input will come: io.EOF or another error; nil: more may come
 }
 
-// receive calls receive(2) and decrypts the data. p must have room for at least half a read buffer.
+// receive calls receive(2) and decrypts the data. p must have room for more than maxRecord bytes.
 // Then all received records fit into p, and no data is left waiting that the poller would not
 // report. At the end of the connection receive returns 0 bytes and no error, and the method over
 // returns true.
-func (t *tlsLayer) receive(l *Loop, fd int, p []byte) (int, error) {
+func (t *tlsLayer) receive(s *scratch, fd int, p []byte) (int, error) {
 	if t == nil {
 		return receive(fd, p)
 	}
 	if t.ended != nil {
 		return 0, nil
 	}
-	if l.sealed == nil {
-		l.sealed = make([]byte, readBytes)
+	if s.sealed == nil {
+		s.sealed = make([]byte, readBytes)
 	}
-	n, err := receive(fd, l.sealed[:min(len(p)-maxRecord, len(l.sealed))])
+	n, err := receive(fd, s.sealed[:min(len(p)-maxRecord, len(s.sealed))])
 	if n == 0 {
 		return 0, err
 	}
-	t.wire.in = l.sealed[:n]
+	t.wire.in = s.sealed[:n]
 	total := 0
 	for len(t.wire.in) > 0 && t.ended == nil {
 		n, err := t.conn.Read(p[total:])
@@ -65,7 +65,7 @@ func (t *tlsLayer) receive(l *Loop, fd int, p []byte) (int, error) {
 	}
 	t.wire.in = nil
 	if t.taken == 0 && t.wire.unsent() { // the record layer had to answer
-		_ = t.flush(l, fd) // the rest is sent with the next output
+		_ = t.flush(s, fd) // the rest is sent with the next output
 	}
 	if total == 0 && t.ended == nil {
 		return 0, unix.EAGAIN // only a part of a record has come
@@ -78,13 +78,13 @@ func (t *tlsLayer) over() bool { return t != nil && t.ended != nil }
 
 // send encrypts p and sends it. Encrypted data cannot be taken back. So after EAGAIN, p must begin
 // with the same bytes again; these bytes count as sent once all their records have been sent.
-func (t *tlsLayer) send(l *Loop, fd int, p []byte) (int, error) {
+func (t *tlsLayer) send(s *scratch, fd int, p []byte) (int, error) {
 	if t == nil {
 		return send(fd, p)
 	}
 	if t.taken == 0 {
 		if t.wire.out == nil {
-			t.wire.out = l.outBuffer()
+			t.wire.out = s.outBuffer()
 		}
 		n, err := t.conn.Write(p[:min(len(p), sealedAtOnce)])
 		if err != nil {
@@ -92,7 +92,7 @@ func (t *tlsLayer) send(l *Loop, fd int, p []byte) (int, error) {
 		}
 		t.taken = n
 	}
-	if err := t.flush(l, fd); err != nil {
+	if err := t.flush(s, fd); err != nil {
 		return 0, err
 	}
 	n := t.taken
@@ -105,8 +105,9 @@ func (t *tlsLayer) commonName() string {
 	if t == nil {
 		return ""
 	}
-	shown := t.conn.ConnectionState().PeerCertificates
-	if len(shown) == 0 {
+	state := t.conn.ConnectionState()
+	shown := state.PeerCertificates
+	if len(shown) == 0 || state.ServerName == relayServerName {
 		return ""
 	}
 	return shown[0].Subject.CommonName
@@ -167,7 +168,7 @@ func (t *tlsLayer) begun() int64 {
 }
 
 // flush sends the encrypted records.
-func (t *tlsLayer) flush(l *Loop, fd int) error {
+func (t *tlsLayer) flush(s *scratch, fd int) error {
 	w := &t.wire
 	for w.unsent() {
 		n, err := send(fd, w.out[w.sent:])
@@ -176,20 +177,20 @@ func (t *tlsLayer) flush(l *Loop, fd int) error {
 			return err
 		}
 	}
-	l.recycle(w.out)
+	s.recycle(w.out)
 	w.out, w.sent = nil, 0
 	return nil
 }
 
 // close announces the end of the connection, if the socket accepts the announcement. The caller
 // closes the socket.
-func (t *tlsLayer) close(l *Loop, fd int) {
+func (t *tlsLayer) close(s *scratch, fd int) {
 	if t == nil {
 		return
 	}
 	if t.taken == 0 { // else the announcement would follow an incomplete record
 		_ = t.conn.CloseWrite() // writes only to memory
-		_ = t.flush(l, fd)      // the other side may be gone
+		_ = t.flush(s, fd)      // the other side may be gone
 	}
 	t.wire.out = nil
 }

@@ -41,9 +41,9 @@ func (ln *Listener) ListenTLS(addrs []string, store *certs.Store) error {
 
 // greet begins the TLS handshake with a new client. A client that may not connect gets a TLS alert,
 // because it would not understand an error reply yet.
-func (ln *Listener) greet(fd int, sa unix.Sockaddr, sentinel bool) {
+func (ln *Listener) greet(fd int, sa unix.Sockaddr, kind portKind) {
 	l := ln.loops[0]
-	c := &conn{l: l, fd: fd, remote: addrString(sa, ""), sentinel: sentinel}
+	c := ln.newConn(l, fd, addrString(sa, ""), kind)
 	l.executor.Lock()
 	refusal := ln.mayConnect(c, isLoopback(sa))
 	if refusal != "" {
@@ -60,7 +60,7 @@ func (ln *Listener) greet(fd int, sa unix.Sockaddr, sentinel bool) {
 			ln.tellHandshake(c.remote, h.err)
 			return
 		}
-		ln.welcome(h.fd, sa, "", h.layer, sentinel)
+		ln.welcome(h.fd, sa, "", h.layer, kind)
 	})
 }
 

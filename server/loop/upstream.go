@@ -161,18 +161,11 @@ func (x *upstreamConn) event(events uint32) {
 }
 
 func (x *upstreamConn) rearm(events uint32) {
-	if x.fd < 0 || events == x.events {
+	if x.fd < 0 {
 		return
 	}
-	switch {
-	case events == 0:
-		x.l.poller.remove(x.fd) // or its end would be reported again and again
-	case x.events == 0:
-		if err := x.l.poller.add(x.fd, events); err != nil {
-			x.fail(err)
-		}
-	default:
-		x.l.poller.change(x.fd, events)
+	if err := rewatch(x.l.poller, x.fd, x.events, events); err != nil {
+		x.fail(err)
 	}
 	x.events = events
 }
@@ -188,7 +181,7 @@ func (x *upstreamConn) write() {
 	}
 	for x.fd >= 0 && x.connected && x.failed == nil && x.sent < len(x.out) {
 		x.l.writes++
-		n, err := x.tls.send(x.l, x.fd, x.out[x.sent:])
+		n, err := x.tls.send(&x.l.scratch, x.fd, x.out[x.sent:])
 		if x.sent, x.left = x.sent+n, x.left+int64(n); n > 0 && x.sent < len(x.out) {
 			x.took = time.Now()
 		}
@@ -224,7 +217,7 @@ func (x *upstreamConn) fill() {
 		x.in = append(make([]byte, 0, len(x.in)+readBytes), x.in...)
 	}
 	x.l.reads++
-	n, err := x.tls.receive(x.l, x.fd, x.in[len(x.in):cap(x.in)])
+	n, err := x.tls.receive(&x.l.scratch, x.fd, x.in[len(x.in):cap(x.in)])
 	switch {
 	case n > 0:
 		x.in = x.in[:len(x.in)+n]
@@ -328,7 +321,7 @@ func (x *upstreamConn) close() {
 	x.closed = true
 	if x.fd >= 0 {
 		delete(x.l.upstreams, x.fd)
-		x.tls.close(x.l, x.fd)
+		x.tls.close(&x.l.scratch, x.fd)
 		x.l.poller.close(x.fd)
 		x.fd = -1
 	}

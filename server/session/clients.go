@@ -12,7 +12,8 @@ type Clients struct {
 	list   []*Session // in the order of ids
 	lastID int64
 
-	sources map[netip.Addr]int // connections by Source
+	sources    map[netip.Addr]int // connections by Source
+	standalone int                // sessions of standalone-port
 }
 
 func newClients() *Clients {
@@ -26,6 +27,9 @@ func (c *Clients) Add(s *Session) {
 	c.byID[s.ID] = s
 	c.list = append(c.list, s)
 	c.count(Source(s.Conn.RemoteAddr()), 1)
+	if s.Standalone {
+		c.standalone++
+	}
 }
 
 // Remove forgets s; forgetting it twice does nothing.
@@ -35,6 +39,9 @@ func (c *Clients) Remove(s *Session) {
 	}
 	delete(c.byID, s.ID)
 	c.count(Source(s.Conn.RemoteAddr()), -1)
+	if s.Standalone {
+		c.standalone--
+	}
 	at, _ := slices.BinarySearchFunc(c.list, s.ID, func(s *Session, id int64) int { return cmp.Compare(s.ID, id) })
 	c.list = slices.Delete(c.list, at, at+1)
 }
@@ -44,6 +51,9 @@ func (c *Clients) Get(id int64) *Session { return c.byID[id] }
 
 // Count returns how many sessions are connected.
 func (c *Clients) Count() int { return len(c.list) }
+
+// Standalone returns how many of the sessions are clients of standalone-port.
+func (c *Clients) Standalone() int { return c.standalone }
 
 // All returns the sessions in the order of their ids. The list is the caller's: sessions may come and go meanwhile.
 func (c *Clients) All() []*Session { return slices.Clone(c.list) }

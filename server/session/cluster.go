@@ -341,6 +341,14 @@ func (n *ClusterNode) ClientPort(tls bool) int {
 	return n.Port
 }
 
+// PortForNodes returns the client port to which a node with these settings connects.
+func (n *ClusterNode) PortForNodes(st *settings.Settings) (port int, secure bool) {
+	if n.TLSPort != 0 && st.TLSPort() != 0 && (n.Port == 0 || st.TLSCluster()) {
+		return n.TLSPort, true
+	}
+	return n.Port, false
+}
+
 // Moved sends a client to the leader of a slot.
 func (n *Node) Moved(s *Session, slot int, leader *ClusterNode) resp.Error {
 	return resp.Error("MOVED " + strconv.Itoa(slot) + " " + n.Endpoint(leader) + ":" + strconv.Itoa(leader.ClientPort(s.TLS)))

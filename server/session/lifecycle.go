@@ -15,7 +15,8 @@ func newRunID() string {
 // Join registers the session of a new connection; Conn, Local and Unix are set.
 func (n *Node) Join(s *Session) {
 	n.logOut(s)
-	s.seeksMaster = n.Settings.SentinelPort() != 0 && n.Topology.Load() != nil && !s.Sentinel && !s.Unix && !s.InProcess
+	s.seeksMaster = n.Settings.SentinelPort() != 0 && n.Topology.Load() != nil &&
+		!s.Sentinel && !s.Standalone && !s.Unix && !s.InProcess
 	s.CreatedMS = n.Host.NowMS()
 	s.LastMS = s.CreatedMS
 	n.Clients.Add(s)

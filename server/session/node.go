@@ -70,6 +70,9 @@ type Node struct {
 	Logs ReplicaLogs
 	// Sentinel is the state of sentinel-port.
 	Sentinel Sentinel
+	// Relayed counts the clients of standalone-port that this node relays, or that wait for a leader.
+	// It needs no lock.
+	Relayed atomic.Int64
 
 	users    users
 	guessers guessers

@@ -55,7 +55,7 @@ func (t *Topology) peerPassword(node string) string {
 func (n *Node) LoginPeer(s *Session, name, password []byte) (is bool, err error) {
 	rest, is := bytes.CutPrefix(name, []byte(peerLogin))
 	t := n.Topology.Load()
-	if !is || t == nil || s.Sentinel {
+	if !is || t == nil || s.Sentinel || s.Standalone {
 		return false, nil
 	}
 	number, user, _ := bytes.Cut(rest, []byte(" "))

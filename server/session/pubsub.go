@@ -197,15 +197,20 @@ func (p *PubSub) Confirm(s *Session, frame []byte) {
 	p.pushes.send(s, from, nil)
 }
 
-// Revoke ends all subscriptions to the shard channels that left, and tells the subscribers.
+// Revoke ends all subscriptions to the shard channels that left, and tells the subscribers. Clients
+// of standalone-port know no shards, and keep theirs.
 func (p *PubSub) Revoke(left func(channel []byte) bool) {
 	for _, name := range p.Names(ShardChannel, nil) {
 		channel := []byte(name)
 		if !left(channel) {
 			continue
 		}
-		for t := p.sets[ShardChannel][name]; t.subscribers.Len() > 0; {
-			s := t.subscribers.Front().Value.(*Session)
+		for e := p.sets[ShardChannel][name].subscribers.Front(); e != nil; {
+			s := e.Value.(*Session)
+			e = e.Next()
+			if s.Standalone {
+				continue
+			}
 			p.Unsubscribe(s, ShardChannel, channel)
 			from := p.pushes.begin()
 			p.pushes.w.Push(3)

@@ -49,7 +49,7 @@ func (s *Session) SeeksMaster() bool { return s.seeksMaster && !s.Forwarded() }
 
 // HidesCluster reports whether this node presents itself to s as a standalone Redis.
 func (n *Node) HidesCluster(s *Session) bool {
-	return s.SeeksMaster() && n.Settings.SentinelStandalone()
+	return s.Standalone || s.SeeksMaster() && n.Settings.SentinelStandalone()
 }
 
 // KnowsCluster notes that the client understands MOVED.

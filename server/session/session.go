@@ -41,6 +41,7 @@ type Session struct {
 	InProcess     bool // of an executor.Client: it is told where to go, and never idle for too long
 	Unseen        bool // it acts for a command that monitors and the slow log see, and is not shown there itself
 	Sentinel      bool // connected to sentinel-port: it has no user, and no access to the data
+	Standalone    bool // connected to standalone-port, here or at another node: it sees no cluster
 	Shares        bool // the connection takes Shared output
 	NetIn, NetOut int64
 	// Input is the size of the buffer that the arguments of the command under way are in, if it may
@@ -48,6 +49,8 @@ type Session struct {
 	Input int
 	// RefuseWrites makes writes fail with Refused, because the client will send them again.
 	RefuseWrites bool
+	// RelayedBy is the ClusterNode.ID of the node that relays this client; "": none does.
+	RelayedBy string
 
 	// Output: commands and pushes add to it, and the connection takes it.
 
@@ -61,6 +64,7 @@ type Session struct {
 	// them.
 	ReplySpans []ReplySpan
 	CloseAfter bool // close once the output is sent
+	Dismissed  bool // a failover has set CloseAfter for this client of standalone-port
 
 	// Owner: Node and its registries.
 

@@ -14,7 +14,22 @@ type Messenger interface {
 const maxOutbox = 4<<20 - 1<<10
 
 // Spread puts a message into what other nodes are told at the end of the round, once all that the round did is committed.
-func (n *Node) Spread(channel, payload []byte) {
+func (n *Node) Spread(channel, payload []byte) { n.spread(channel, payload, 0) }
+
+// ShardMessagesLevel is the feature level from which the messages of shard channels reach other nodes.
+const ShardMessagesLevel = 7
+
+// shardMessage is set in the length of a shard channel's name.
+const shardMessage = 1 << 31
+
+// SpreadShard is Spread for a shard channel.
+func (n *Node) SpreadShard(channel, payload []byte) {
+	if t := n.Topology.Load(); t != nil && t.Level >= ShardMessagesLevel {
+		n.spread(channel, payload, shardMessage)
+	}
+}
+
+func (n *Node) spread(channel, payload []byte, flags uint32) {
 	t := n.Topology.Load()
 	if n.Messenger == nil || t == nil || len(t.Nodes) < 2 {
 		return
@@ -23,10 +38,8 @@ func (n *Node) Spread(channel, payload []byte) {
 		n.Stats.MessagesDropped++
 		return
 	}
-	for _, part := range [][]byte{channel, payload} {
-		n.outbox = binary.LittleEndian.AppendUint32(n.outbox, uint32(len(part)))
-		n.outbox = append(n.outbox, part...)
-	}
+	n.outbox = append(binary.LittleEndian.AppendUint32(n.outbox, uint32(len(channel))|flags), channel...)
+	n.outbox = append(binary.LittleEndian.AppendUint32(n.outbox, uint32(len(payload))), payload...)
 }
 
 // TakeOutbox returns what Spread gathered, nil for nothing.
@@ -40,15 +53,23 @@ func (n *Node) TakeOutbox() []byte {
 func (n *Node) Heard(b []byte) {
 	for len(b) > 0 {
 		var parts [2][]byte
+		publish := n.PubSub.Publish
 		for i := range parts {
-			if len(b) < 4 || uint64(len(b)-4) < uint64(binary.LittleEndian.Uint32(b)) {
+			if len(b) < 4 {
 				return
 			}
-			size := int(binary.LittleEndian.Uint32(b))
+			size := binary.LittleEndian.Uint32(b)
+			if i == 0 && size&shardMessage != 0 {
+				size &^= shardMessage
+				publish = n.PubSub.PublishShard
+			}
+			if uint64(len(b)-4) < uint64(size) {
+				return
+			}
 			parts[i], b = b[4:4+size], b[4+size:]
 		}
 		n.Stats.MessagesHeard++
-		n.PubSub.Publish(parts[0], parts[1])
+		publish(parts[0], parts[1])
 	}
 	n.pushes.deliver()
 }

@@ -38,4 +38,4 @@ type Forwarding struct {
 }
 
 // Forwarded tells whether s is a forwarding node's.
-func (s *Session) Forwarded() bool { return s.LibName == ForwardingLib }
+func (s *Session) Forwarded() bool { return s.LibName == ForwardingLib && !s.Standalone }

@@ -80,6 +80,9 @@ func Read(from Sources) (s *Settings, warnings []string, err error) {
 	if err := l.s.checkTLS(); err != nil {
 		return nil, nil, err
 	}
+	if err := l.s.checkStandalone(); err != nil {
+		return nil, nil, err
+	}
 	idle, err := l.s.checkSentinel()
 	if err != nil {
 		return nil, nil, err

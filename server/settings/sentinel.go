@@ -100,10 +100,7 @@ func (s *Settings) checkSentinel() (warnings []string, err error) {
 		}
 		return warnings, nil
 	}
-	taken := map[int]string{s.Port(): "port", s.TLSPort(): "tls-port", s.HTTPPort(): "http-port"}
-	if s.ClusterEnabled() {
-		taken[s.ClusterPort()] = "cluster-port"
-	}
+	taken := s.mainPorts()
 	name := s.SentinelMasterName()
 	switch {
 	case taken[port] != "":

@@ -32,6 +32,8 @@ type Settings struct {
 	maxStaleness, holdTimeout, repairAfter, forward, forwardConnections, forwardBuffer, trackedKeys, stopWrites, atTerm, atInterrupt,
 	tlsCluster, tlsUser, httpPort, sentinelPort, console, metricsStreams, metricsWithoutLogin atomic.Int64
 
+	standalonePort atomic.Int64
+
 	packed [8]atomic.Int64 // see packedRows
 
 	streamMemory, diskReserve atomic.Int64

@@ -99,6 +99,7 @@ func table() []section {
 		{"Security", append(securityRows(), userRows()...)},
 		{"Following a Redis", sourceRows()},
 		{"Cluster", clusterRows()},
+		{"One address for a cluster", standaloneRows()},
 		{"Clients of Sentinel", sentinelRows()},
 		{"Accepted for compatibility", acceptedRows()},
 	}

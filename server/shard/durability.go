@@ -20,9 +20,11 @@ const (
 	errRefused resp.Error = "TRYAGAIN the leader of the shard changed before this was done; nothing was changed"
 )
 
+// ErrOverloaded is the back pressure of replication.
+const ErrOverloaded resp.Error = "TRYAGAIN too many writes wait to be replicated"
+
 const (
-	errOverloaded resp.Error = "TRYAGAIN too many writes wait to be replicated"
-	errUnsaved    resp.Error = "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to " +
+	errUnsaved resp.Error = "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to " +
 		"persist to disk. Commands that may modify the data set are disabled, because this instance is configured " +
 		"to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). " +
 		"Please check the Redis logs for details about the RDB error."
@@ -56,7 +58,7 @@ func (s *Shard) Writable() error {
 	case err == nil, errors.Is(err, journal.ErrNotLeader):
 		return resp.ErrClusterDown
 	case errors.Is(err, journal.ErrOverloaded):
-		return errOverloaded
+		return ErrOverloaded
 	}
 	return logRefuses(err)
 }
@@ -80,7 +82,7 @@ func (s *Shard) Refuses() error {
 const largeWrite = 1 << 20
 
 // Overloaded reports whether writes are refused only because too many wait to be replicated.
-func (s *Shard) Overloaded() bool { return s.Writable() == errOverloaded }
+func (s *Shard) Overloaded() bool { return s.Writable() == ErrOverloaded }
 
 // logRefuses returns the reply to a write for which the log has no room, or that a failed log
 // cannot take.

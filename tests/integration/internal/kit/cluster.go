@@ -29,6 +29,12 @@ func StartTrio(t *testing.T, path string, args ...string) *Trio {
 // StartNodes starts three nodes that are about to be one cluster.
 func StartNodes(t *testing.T, path string, args ...string) *Trio {
 	t.Helper()
+	return StartEach(t, path, func() []string { return args })
+}
+
+// StartEach is StartNodes with other arguments for each node.
+func StartEach(t *testing.T, path string, args func() []string) *Trio {
+	t.Helper()
 	c := &Trio{T: t}
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -44,7 +50,7 @@ func StartNodes(t *testing.T, path string, args ...string) *Trio {
 		}
 		_, port, _ := net.SplitHostPort(peer)
 		all := append([]string{"--cluster-enabled", "yes", "--cluster-insecure-peers", "yes", "--cluster-port", port}, begin...)
-		c.Nodes = append(c.Nodes, StartTCP(t, path, slices.Concat(all, Timing(), args)...))
+		c.Nodes = append(c.Nodes, StartTCP(t, path, slices.Concat(all, Timing(), args())...))
 	}
 	return c
 }

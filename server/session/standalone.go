@@ -1,0 +1,46 @@
+package session
+
+import "time"
+
+// All clients of standalone-port meet at the master, which is the leader of the first shard.
+
+// StandaloneLevel is the feature level from which nodes take relayed connections.
+const StandaloneLevel = 7
+
+// StandaloneMaster is Master for the clients of standalone-port. It is -1 until all nodes can serve
+// them.
+func (t *Topology) StandaloneMaster() int {
+	if t.Level < StandaloneLevel || len(t.Secret) == 0 {
+		return -1
+	}
+	return t.Master()
+}
+
+// maxRelaySilence is how long two nodes may be out of contact before the connections end that one
+// relays to the other.
+const maxRelaySilence = 5 * time.Second
+
+// InContact reports whether relayed connections to or from the node with this id can stay.
+func (t *Topology) InContact(id string) bool {
+	at := t.Find(id)
+	return at >= 0 && (t.Nodes[at].Connected || time.Since(t.Nodes[at].Heard) < maxRelaySilence)
+}
+
+// TopologyFor returns the cluster as INFO and the like show it to s, nil if they show none.
+func (n *Node) TopologyFor(s *Session) *Topology {
+	if s.Standalone {
+		return nil
+	}
+	return n.Topology.Load()
+}
+
+// ClusterModeFor is ClusterMode for one client.
+func (n *Node) ClusterModeFor(s *Session) bool { return n.ClusterMode() && !s.Standalone }
+
+// Forwards reports whether the commands of s go to the leaders of their shards.
+func (n *Node) Forwards(s *Session) bool {
+	if s.Standalone {
+		return len(n.Machines) > 1
+	}
+	return n.Settings.Forward()
+}
