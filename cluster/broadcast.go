@@ -63,7 +63,10 @@ func (s *broadcasts) close() {
 }
 
 // Tell gives b to all other members (NodeOptions.Told), if they take it. It never waits; b is not to be changed any more.
-func (n *Node) Tell(b []byte) {
+func (n *Node) Tell(b []byte) { n.TellEach(func(string) []byte { return b }) }
+
+// TellEach is Tell with a note for each member's id. An empty note is not sent.
+func (n *Node) TellEach(note func(id string) []byte) {
 	others := n.others(n.host.committed.Load())
 	s := &n.broadcasts
 	s.mu.Lock()
@@ -72,6 +75,10 @@ func (n *Node) Tell(b []byte) {
 		s.forget(others)
 	}
 	for _, id := range others {
+		b := note(id)
+		if len(b) == 0 {
+			continue
+		}
 		p := s.peers[id]
 		if p == nil {
 			p = &outbox{}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 
 	"github.com/streamd/streamd/resp"
@@ -44,12 +45,13 @@ func (s *Server) descriptors() (limit, own int, err error) {
 // relays reports whether this node relays clients to the leader.
 func relays(st *settings.Settings) bool { return st.ClusterEnabled() && st.StandalonePort() != 0 }
 
-// clientDescriptors returns how many descriptors one client may take.
-func clientDescriptors(st *settings.Settings) int {
-	if relays(st) {
-		return 2
+// clientDescriptors returns how many descriptors are left for clients.
+func (s *Server) clientDescriptors() int {
+	limit, own, err := s.descriptors()
+	if err != nil {
+		return math.MaxInt // the system does not report a limit
 	}
-	return 1
+	return limit - own - forwards(s.settings)
 }
 
 // forwards returns how many connections to other nodes may be opened for clients.
@@ -69,17 +71,17 @@ func (s *Server) fitClients() error {
 	}
 	st := s.settings
 	wanted, far := st.MaxClients(), forwards(st)
-	room, each := limit-own, clientDescriptors(st)
-	if each*wanted+far <= room {
+	room := limit - own
+	if wanted+far <= room {
 		return nil
 	}
-	if room < 2*each {
+	if room < 2 {
 		return fmt.Errorf("the open file limit of %d is too low: the server needs %d, plus one for each client. "+
 			"Raise it with ulimit -n, or LimitNOFILE in the systemd unit",
 			limit, own)
 	}
 	far = min(far, room/2)
-	pairs := []settings.Pair{{Name: "maxclients", Value: strconv.Itoa(min(wanted, (room-far)/each))}}
+	pairs := []settings.Pair{{Name: "maxclients", Value: strconv.Itoa(min(wanted, room-far))}}
 	if far > 0 {
 		pairs = append(pairs, settings.Pair{Name: "cluster-forward-connections", Value: strconv.Itoa(far)})
 	}
@@ -88,16 +90,14 @@ func (s *Server) fitClients() error {
 	}
 	s.logger.Warn("maxclients was lowered to fit the open file limit: raise the limit with ulimit -n, "+
 		"or LimitNOFILE in the systemd unit",
-		"maxclients", st.MaxClients(), "wanted", wanted, "limit", limit, "needed", each*wanted+forwards(st)+own)
+		"maxclients", st.MaxClients(), "wanted", wanted, "limit", limit, "needed", wanted+forwards(st)+own)
 	return nil
 }
 
 // checkDescriptors returns an error if the settings need more descriptors than the process may
 // have.
 func (s *Server) checkDescriptors() error {
-	limit, own, err := s.descriptors()
-	maxClients := (limit - own - forwards(s.settings)) / clientDescriptors(s.settings)
-	if err == nil && s.settings.MaxClients() > maxClients {
+	if maxClients := s.clientDescriptors(); s.settings.MaxClients() > maxClients {
 		return resp.Error(
 			fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d",
 				max(maxClients, 1)))

@@ -46,7 +46,7 @@ func (s *Server) listen(node *session.Node, loops int) error {
 	if err := s.listener.ListenSentinel(addresses(bind, s.settings.SentinelPort()), s.settings.SentinelTLS()); err != nil {
 		return fmt.Errorf("sentinel-port: %w", err)
 	}
-	err = s.listener.ListenStandalone(addresses(bind, s.settings.StandalonePort()), s.settings.StandaloneTLS())
+	err = s.listener.ListenStandalone(addresses(bind, s.settings.StandalonePort()), s.settings.StandaloneTLS(), s.clientDescriptors())
 	if err != nil {
 		return fmt.Errorf("standalone-port: %w", err)
 	}

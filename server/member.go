@@ -194,7 +194,7 @@ func (m *member) open(ctx context.Context) error {
 	m.node = node
 	s.executor.Join(node.Groups()...)
 	s.executor.Lock()
-	m.session.Actions, m.session.Figures, m.session.Messenger = actions{node, m.publish}, figures{node}, node
+	m.session.Actions, m.session.Figures, m.session.Messenger = actions{node, m.publish}, figures{node}, messenger{node, m.session}
 	m.session.Logs = node
 	m.session.Sentinel.Confirm = node.ConfirmFirstShard
 	s.executor.Unlock()

@@ -107,6 +107,7 @@ func TestClusterQueries(t *testing.T) {
 			`cluster_peer0_node:` + idB + `\r\ncluster_peer0_name:\r\ncluster_peer0_connected:1\r\ncluster_peer0_silent_ms:1000\r\ncluster_peer0_rtt_usec:250\r\ncluster_peer0_connections:2\r\ncluster_peer0_queued_bytes:7\r\ncluster_peer0_reconnects:3\r\n` +
 			`cluster_peer1_node:` + idC + `\r\ncluster_peer1_name:\r\ncluster_peer1_connected:0\r\ncluster_peer1_silent_ms:1699999999956\r\ncluster_peer1_rtt_usec:0\r\ncluster_peer1_connections:0\r\ncluster_peer1_queued_bytes:0\r\ncluster_peer1_reconnects:0\r\n` +
 			`cluster_forward_commands:0\r\ncluster_forward_retries:0\r\ncluster_forward_in_doubt:0\r\ncluster_forward_connections:0\r\ncluster_forward_bytes:0\r\n` +
+			`cluster_relayed_clients:0\r\ncluster_standalone_clients:0\r\n` +
 			`cluster_pubsub_sent:0\r\ncluster_pubsub_dropped:0\r\ncluster_pubsub_received:0\r\n"`},
 		{"a", "ROLE", `*3["master", :100, *1[*3["10.0.0.2", "7002", "99"]]]`},
 		{"a", "REPLICAOF NO ONE", "-ERR REPLICAOF not allowed in cluster mode."},

@@ -36,8 +36,12 @@ func replicaOf(c *command.Ctx) {
 		c.W.Error(errSentinel)
 		return
 	}
-	if source == "" && c.Node.ClusterMode() && c.Node.Host.Following() == nil && handedBackTo(c.Node, c.S) == "" {
+	if source == "" && c.Node.ClusterModeFor(c.S) && c.Node.Host.Following() == nil && handedBackTo(c.Node, c.S) == "" {
 		c.W.Error(ErrNoSource)
+		return
+	}
+	if err := c.Node.CheckAllShards(c.S, true); err != nil {
+		c.W.Error(err)
 		return
 	}
 	done, err := c.Node.Host.Follow(source)

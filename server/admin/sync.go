@@ -38,8 +38,9 @@ func syncRows() []command.Spec {
 }
 
 func syncCommand(c *command.Ctx) {
-	var err error
+	err := c.Node.CheckAllShards(c.S, false)
 	switch o := c.S.Sync; {
+	case err != nil:
 	case o.Replica && !o.FileOnly: // it would drop its data for a copy that never changes
 		err = errNoReplicas
 	case c.S.InProcess:

@@ -75,8 +75,8 @@ func (ex *Executor) runAcross(c *call) Outcome {
 	_, err := c.spec.Parse(c.args, op)
 	if err = ex.clusterRefuses(ex.node.Topology.Load(), op, err); err == nil && c.spec.Cluster == nil {
 		err = ex.presentableAcross(s, c.spec.Flags) // again, in case EXEC runs the command later
-		if err == nil && s.Standalone && !coversAllShards(ex.node.Topology.Load(), c.spec.Flags) {
-			err = errShardsElsewhere
+		if err == nil {
+			err = ex.node.CheckAllShards(s, c.spec.Flags&command.Write != 0)
 		}
 	}
 	if err == nil && op.Minutes != nil {

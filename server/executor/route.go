@@ -145,7 +145,7 @@ func (ex *Executor) place(t *session.Topology, s *session.Session, slot int, cro
 	if leader == t.Self {
 		return nil
 	}
-	if channels && !writes && hearsShardChannels(t, at) {
+	if channels && !writes && !ex.sentinel.seeksMaster(s) && hearsShardChannels(t, at) {
 		return nil
 	}
 	if ex.sentinel.readsReplica(s) && !writes && !channels && t.Holds(at) && !ex.stale(at) {

@@ -10,12 +10,8 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-const (
-	errTrackedElsewhere resp.Error = "ERR another node leads the shard of this key, " +
-		"and commands with CLIENT TRACKING are not forwarded: use a cluster client"
-	errShardsElsewhere resp.Error = "ERR standalone-port cannot run this on all shards of the cluster: " +
-		"send it to the client port of each leader"
-)
+const errTrackedElsewhere resp.Error = "ERR another node leads the shard of this key, " +
+	"and commands with CLIENT TRACKING are not forwarded: use a cluster client"
 
 // overloadPoll is the time after which a command that met back pressure is retried.
 const overloadPoll = 5 * time.Millisecond
@@ -125,17 +121,6 @@ func (p *standalonePort) awaitsRoom(c *call, err error) bool {
 	}
 	if p.tasks.waitUntil(c, p.ticks.clock.uptime+overloadPoll) {
 		p.tasks.sooner()
-	}
-	return true
-}
-
-// coversAllShards reports whether this node can give a complete answer to a command without keys. A
-// client that sees one server would take a part for the whole.
-func coversAllShards(t *session.Topology, flags command.Flags) bool {
-	for at := range t.Shards {
-		if !t.Holds(at) || flags&command.Write != 0 && t.Shards[at].Leader != t.Self {
-			return false
-		}
 	}
 	return true
 }

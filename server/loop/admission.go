@@ -41,6 +41,9 @@ func (ln *Listener) mayConnect(c *conn, loopback bool) resp.Error {
 	case count >= st.MaxClients():
 		ln.tell(&ln.toldFull, "maxclients is reached: connections are refused", c.remote)
 		return resp.ErrMaxClients
+	case ln.standalone.lacksDescriptors():
+		ln.tell(&ln.toldFull, "the open file limit is reached: connections are refused; raise it with ulimit -n", c.remote)
+		return resp.ErrMaxClients
 	case loopback || ln.hasPriority(c):
 		return ""
 	case count >= st.MaxClients()-st.ReservedClients():

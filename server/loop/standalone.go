@@ -39,9 +39,10 @@ var (
 
 // standalonePort takes the new clients of standalone-port to the leader.
 type standalonePort struct {
-	listener *Listener
-	node     *session.Node
-	placing  turns
+	listener    *Listener
+	node        *session.Node
+	placing     turns
+	descriptors int // for the clients of all ports
 
 	ctx     context.Context // ends when the port closes
 	cancel  context.CancelFunc
@@ -51,8 +52,8 @@ type standalonePort struct {
 }
 
 // ListenStandalone opens the addresses of standalone-port. It must be called before the loops run,
-// and after ListenTLS.
-func (ln *Listener) ListenStandalone(addrs []string, secure bool) (err error) {
+// and after ListenTLS. The clients of all ports may take so many descriptors.
+func (ln *Listener) ListenStandalone(addrs []string, secure bool, descriptors int) (err error) {
 	for _, addr := range addrs {
 		if err := ln.listenTCP(addr, portKind{secure: secure, standalone: true}); err != nil {
 			return err
@@ -63,7 +64,7 @@ func (ln *Listener) ListenStandalone(addrs []string, secure bool) (err error) {
 	if len(addrs) == 0 || !node.Settings.ClusterEnabled() {
 		return nil
 	}
-	p := &standalonePort{listener: ln, node: node, placing: make(turns, maxPlacing)}
+	p := &standalonePort{listener: ln, node: node, placing: make(turns, maxPlacing), descriptors: descriptors}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	ln.standalone = p
 	for _, l := range ln.loops {
@@ -85,6 +86,12 @@ func (p *standalonePort) close() {
 		}
 	}
 	p.running.Wait()
+}
+
+// lacksDescriptors reports whether the limit of open files allows no further client. A relayed one
+// takes two. The caller holds the lock.
+func (p *standalonePort) lacksDescriptors() bool {
+	return p != nil && p.node.Clients.Count()+2*int(p.node.Relayed.Load()) >= p.descriptors
 }
 
 // servedHere reports whether this node is where the clients meet.

@@ -1,6 +1,11 @@
 package session
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/streamd/streamd/server/machine"
+)
 
 // Messenger tells other nodes of what is published here. Its methods are safe without the node's lock and never wait.
 type Messenger interface {
@@ -51,25 +56,62 @@ func (n *Node) TakeOutbox() []byte {
 
 // Heard publishes the messages that another node's Spread gathered to the clients of this one. What cannot be understood ends it.
 func (n *Node) Heard(b []byte) {
-	for len(b) > 0 {
-		var parts [2][]byte
-		publish := n.PubSub.Publish
-		for i := range parts {
-			if len(b) < 4 {
-				return
-			}
-			size := binary.LittleEndian.Uint32(b)
-			if i == 0 && size&shardMessage != 0 {
-				size &^= shardMessage
-				publish = n.PubSub.PublishShard
-			}
-			if uint64(len(b)-4) < uint64(size) {
-				return
-			}
-			parts[i], b = b[4:4+size], b[4+size:]
-		}
+	for m := range spreadMessages(b).all {
 		n.Stats.MessagesHeard++
-		publish(parts[0], parts[1])
+		if m.sharded {
+			n.PubSub.PublishShard(m.channel, m.payload)
+		} else {
+			n.PubSub.Publish(m.channel, m.payload)
+		}
 	}
 	n.pushes.deliver()
+}
+
+// MessagesFor returns those of the messages in b for which a node may have subscribers. It needs no
+// lock.
+func (n *Node) MessagesFor(node string, b []byte) (kept []byte) {
+	t := n.Topology.Load()
+	at := t.Find(node)
+	if t.Whole() || at == t.Master() && n.Settings.StandalonePort() != 0 {
+		return b
+	}
+	holds := func(shard int) bool {
+		return shard >= 0 && slices.ContainsFunc(t.Shards[shard].Replicas, func(r Replica) bool { return r.Node == at })
+	}
+	skipped := false
+	for m := range spreadMessages(b).all {
+		switch {
+		case m.sharded && !holds(t.ShardOf(machine.Slot(m.channel))):
+			skipped = true
+		case skipped:
+			kept = append(kept, m.encoded...)
+		default: // all nodes share these bytes
+			kept = slices.Clip(b[:len(kept)+len(m.encoded)])
+		}
+	}
+	return kept
+}
+
+// spreadMessages are the bytes that Spread gathers.
+type spreadMessages []byte
+
+type spreadMessage struct {
+	encoded, channel, payload []byte
+	sharded                   bool
+}
+
+// all yields the messages up to the first that is cut short.
+func (b spreadMessages) all(yield func(spreadMessage) bool) {
+	for len(b) >= 8 {
+		head := binary.LittleEndian.Uint32(b)
+		middle := 4 + uint64(head&^shardMessage)
+		if middle+4 > uint64(len(b)) {
+			return
+		}
+		end := middle + 4 + uint64(binary.LittleEndian.Uint32(b[middle:]))
+		if end > uint64(len(b)) || !yield(spreadMessage{b[:end], b[4:middle], b[middle+4 : end], head&shardMessage != 0}) {
+			return
+		}
+		b = b[end:]
+	}
 }

@@ -3,6 +3,8 @@ package session
 import (
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/cluster/facts"
 )
 
 // fakeMessenger is a cluster that tells nobody.
@@ -59,5 +61,33 @@ func TestMessagesOfOneNodeAreHeardAtAnother(t *testing.T) {
 	from.Spread([]byte("ch"), []byte(strings.Repeat("x", maxOutbox)))
 	if from.TakeOutbox() != nil || from.Stats.MessagesDropped != 1 {
 		t.Error("a message that is too large is not dropped")
+	}
+}
+
+func TestShardMessagesStayInTheirShard(t *testing.T) {
+	top, err := NewTopology(Topology{
+		Nodes: []ClusterNode{{ID: "leader"}, {ID: "low"}, {ID: "high"}},
+		Level: ShardMessagesLevel,
+		Shards: []ClusterShard{
+			{Slots: []facts.SlotRange{{To: 8191}}, Replicas: []Replica{{Node: 0}, {Node: 1}}},
+			{Slots: []facts.SlotRange{{From: 8192, To: 16383}}, Replicas: []Replica{{Node: 0}, {Node: 2}}},
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := newTestNode()
+	n.Messenger = fakeMessenger{}
+	n.Topology.Store(top)
+	n.SpreadShard([]byte("b"), []byte("low "))
+	n.SpreadShard([]byte("a"), []byte("high "))
+	n.Spread([]byte("a"), []byte("all"))
+	b := n.TakeOutbox()
+	for _, node := range []string{"low", "high"} {
+		var text []byte
+		for m := range spreadMessages(n.MessagesFor(node, b)).all {
+			text = append(text, m.payload...)
+		}
+		want(t, "messages", string(text), node+" all")
 	}
 }

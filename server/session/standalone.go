@@ -1,6 +1,10 @@
 package session
 
-import "time"
+import (
+	"time"
+
+	"github.com/streamd/streamd/resp"
+)
 
 // All clients of standalone-port meet at the master, which is the leader of the first shard.
 
@@ -43,4 +47,22 @@ func (n *Node) Forwards(s *Session) bool {
 		return len(n.Machines) > 1
 	}
 	return n.Settings.Forward()
+}
+
+const errShardsElsewhere resp.Error = "ERR standalone-port cannot run this on all shards of the cluster: " +
+	"send it to the client port of each leader"
+
+// CheckAllShards returns an error if a command on all keys would miss a shard, and s sees one server.
+// Such a client would take the part for the whole.
+func (n *Node) CheckAllShards(s *Session, writes bool) error {
+	t := n.Topology.Load()
+	if !s.Standalone || t == nil {
+		return nil
+	}
+	for at := range t.Shards {
+		if !t.Holds(at) || writes && t.Shards[at].Leader != t.Self {
+			return errShardsElsewhere
+		}
+	}
+	return nil
 }
