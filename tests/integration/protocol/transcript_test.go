@@ -30,12 +30,17 @@ type stage struct {
 	forward bool                  // at a node that forwards
 	update  bool                  // replies that differ are written to the transcripts of our own commands
 	clock   *pausingClock         // of the server; nil: the real one
+
+	balanced []string // the addresses from a balancer to the leader; nil: there is no balancer
 }
 
 // omits reports whether a step is not for this stage.
 func (st stage) omits(s step) bool {
 	if st.version != "" {
 		return older(st.version, s.since) || s.until != "" && !older(st.version, s.until)
+	}
+	if st.balanced != nil {
+		return s.alone || ownClusterCommand.MatchString(strings.Join(s.words, " "))
 	}
 	return st.cluster && s.alone || st.forward && s.leader
 }
@@ -310,6 +315,7 @@ func (p *player) closeAll() {
 		delete(p.clients, n)
 	}
 	clear(p.resp3)
+	p.awaitPassage()
 }
 
 func (p *player) step(s *step) error {
@@ -324,6 +330,7 @@ func (p *player) step(s *step) error {
 		delete(p.clients, s.client)
 		delete(p.resp3, s.client)
 		delete(p.inTransaction, s.client)
+		p.awaitPassage()
 		return nil
 	}
 	c := p.client(s.client)
@@ -339,6 +346,7 @@ func (p *player) step(s *step) error {
 	if s.kind == 's' {
 		p.changed = true
 		p.unheard[s.client] = true
+		p.awaitPassage()
 		return c.Arrived()
 	}
 	if s.reply == "(nothing)" {
@@ -351,7 +359,7 @@ func (p *player) step(s *step) error {
 	if p.st.forward {
 		reply = strings.NewReplacer(`"role", "master"`, `"role", "replica"`, `"role": "master"`, `"role": "replica"`).Replace(reply)
 	}
-	if p.st.cluster && s.cluster != "" {
+	if s.cluster != "" && (p.st.cluster || p.st.balanced != nil && differsWhenBalanced.MatchString(strings.Join(s.words, " "))) {
 		reply = s.cluster
 	}
 	if p.st.forward && s.forward != "" {

@@ -53,17 +53,22 @@ listen streamd
   option tcp-check
   tcp-check send PING\r\n
   tcp-check expect rstring PONG|NOAUTH
-  default-server check inter 1s fall 2 rise 1 on-marked-down shutdown-sessions
+  default-server inter 1s fall 2 rise 1 on-marked-down shutdown-sessions
 `
 
 // Balance starts HAProxy before the standalone ports of the nodes, and returns its address.
-func (c *Trio) Balance() string {
+func (c *Trio) Balance() string { return c.balance("check") }
+
+// BalanceUnchecked is Balance without the health checks, which MONITOR and CLIENT LIST would show.
+func (c *Trio) BalanceUnchecked() string { return c.balance("no-check") }
+
+func (c *Trio) balance(check string) string {
 	t := c.T
 	t.Helper()
 	addr, file := FreeAddr(t), filepath.Join(t.TempDir(), "haproxy.cfg")
 	text := fmt.Appendf(nil, balancerRules, addr)
 	for i, p := range c.Nodes {
-		text = fmt.Appendf(text, "  server %c %s check port %s\n", 'a'+i, p.StandaloneAddr(), PortIn(p.Addr))
+		text = fmt.Appendf(text, "  server %c %s %s port %s\n", 'a'+i, p.StandaloneAddr(), check, PortIn(p.Addr))
 	}
 	Equal(t, "error", os.WriteFile(file, text, 0o600), nil)
 	cmd := exec.Command(suite.Tool(t, "haproxy"), "-db", "-n", "400", "-f", file)
