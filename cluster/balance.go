@@ -1,19 +1,17 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/streamd/streamd/cluster/facts"
 )
-
-// Where a cluster has several shards its nodes lead about as many of them each. Nobody hurries: to hand a leadership over holds up its
-// clients for a moment, and a node that has just come back may go again.
 
 const (
 	// unevenFor is how long leaderships could be spread better before that is done.
@@ -22,8 +20,18 @@ const (
 	balanceWithin = time.Minute
 )
 
+// leaderBalancer makes the planned handovers: those that chooseLeaders finds, and those of a node
+// that stops. It does not hurry, because a handover disturbs clients, and a node that has just come
+// back may go again.
+type leaderBalancer struct {
+	node   *Node
+	moving atomic.Bool // move is running
+	uneven time.Time   // since when handovers are due, zero: none is; only exchangeAll uses it
+}
+
 // ledBy returns the groups of shards that a node leads, as far as is known.
-func (n *Node) ledBy(id string) (groups []uint16) {
+func (b *leaderBalancer) ledBy(id string) (groups []uint16) {
+	n := b.node
 	for group := shardGroup; group < n.ids(); group++ {
 		if leader, _ := n.leaderOf(uint16(group)); leader == id {
 			groups = append(groups, uint16(group))
@@ -32,56 +40,85 @@ func (n *Node) ledBy(id string) (groups []uint16) {
 	return groups
 }
 
-// handovers returns which leaderships should move to the nodes that suit, or why nobody can say at
-// the moment.
-func (v *View) handovers(suits func(*NodeView) bool) ([]handover, error) {
-	leaders, voters := map[uint16]string{}, map[uint16][]string{}
-	for _, sh := range v.Shards {
-		if sh.Leader == "" {
-			return nil, noLeaderError(sh.Group)
-		}
-		leaders[sh.Group] = sh.Leader
-		for _, r := range sh.Replicas {
-			if m := v.Find(r.Node); r.Votes && r.Placed && m != nil && m.State == StateMember && m.Health == facts.Online &&
-				v.yields(sh.Group, r.Node) == nil && suits(m) {
-				voters[sh.Group] = append(voters[sh.Group], r.Node)
-			}
-		}
-	}
-	return spread(leaders, maps.Clone(voters)), nil
+// trusts reports whether a node may get a leadership that no operator has asked for.
+func (b *leaderBalancer) trusts(v *View, m *NodeView) bool {
+	// The shards of a node share its disk and network. Transfer waits for a short lag to end.
+	return v.worst(m.ID).Grade <= facts.Behind && !m.Probation && !b.node.watch.full(m.ID)
 }
 
-// balance has leaderships spread when they have been uneven for a while. The leader of the meta group sees to it, so that one node does.
-func (n *Node) balance(state *metaState) {
-	if len(state.Shards) < 2 || !n.host.leads.Load() || n.balancing.Load() || state.splitting() != nil {
-		n.uneven = time.Time{}
+// balance begins the handovers that have been due for a while. Only the leader of the meta group
+// does so, and therefore no two nodes work against each other.
+func (b *leaderBalancer) balance(state *metaState) {
+	n := b.node
+	if len(state.Shards) < 2 || !n.host.leads.Load() || b.moving.Load() || state.splitting() != nil {
+		b.uneven = time.Time{}
 		return
 	}
 	v := n.View()
-	moves, err := v.handovers(func(m *NodeView) bool {
-		// The shards of a node share its disk and network. Transfer waits for a short lag to end.
-		return v.worst(m.ID).Grade <= facts.Behind && !m.Probation && !n.watch.full(m.ID)
-	})
+	moves, err := v.handovers(func(m *NodeView) bool { return b.trusts(v, m) })
 	switch {
 	case err != nil || len(moves) == 0:
-		n.uneven = time.Time{}
-	case n.uneven.IsZero():
-		n.uneven = time.Now()
-	case time.Since(n.uneven) >= unevenFor:
-		n.uneven = time.Time{}
-		n.balancing.Store(true)
-		n.running.Go(func() {
-			defer n.balancing.Store(false)
-			ctx, cancel := context.WithTimeout(n.ctx, balanceWithin)
-			defer cancel()
-			for _, h := range moves {
-				if err := n.Transfer(ctx, h.group, h.to); err != nil {
-					n.logger.Info("leaderships are not spread yet", "group", h.group, "error", err)
-					return
-				}
-				n.logger.Info("a leadership was handed over so that nodes lead as many shards each", "group", h.group, "to", h.to)
-			}
-		})
+		b.uneven = time.Time{}
+	case b.uneven.IsZero():
+		b.uneven = time.Now()
+	case time.Since(b.uneven) >= unevenFor:
+		b.uneven = time.Time{}
+		b.moving.Store(true)
+		n.running.Go(func() { b.move(moves) })
+	}
+}
+
+func (b *leaderBalancer) move(moves []handover) {
+	defer b.moving.Store(false)
+	n := b.node
+	ctx, cancel := context.WithTimeout(n.ctx, balanceWithin)
+	defer cancel()
+	for _, h := range moves {
+		if err := n.Transfer(ctx, h.group, h.to); err != nil {
+			n.logger.Info("leaderships are not spread yet", "group", h.group, "error", err)
+			return
+		}
+		n.logger.Info("a leadership was handed over so that nodes lead as many shards each", "group", h.group, "to", h.to)
+	}
+}
+
+// spreadOnce spreads the leaderships over the fit nodes. It fails if an unfit node lacks its share,
+// unless that node is merely far away.
+func (b *leaderBalancer) spreadOnce(ctx context.Context) error {
+	n := b.node
+	v := n.View()
+	moves, err := v.handovers(func(m *NodeView) bool { return v.worst(m.ID).Grade != facts.Distant })
+	var unfit error
+	for _, h := range moves {
+		if f := v.worst(h.to); f.Grade > facts.Behind {
+			unfit = unfitError(h.to, h.group, f)
+		}
+	}
+	if unfit != nil {
+		moves, err = v.handovers(func(m *NodeView) bool { return v.worst(m.ID).Grade <= facts.Behind })
+	}
+	for _, h := range moves {
+		if err == nil {
+			err = n.Transfer(ctx, h.group, h.to)
+		}
+	}
+	return cmp.Or(err, unfit)
+}
+
+// spread repeats spreadOnce for a few seconds, until it succeeds.
+func (b *leaderBalancer) spread(ctx context.Context) error {
+	for began := time.Now(); ; {
+		err := b.spreadOnce(ctx)
+		if err == nil || time.Since(began) >= 2*fitWithin {
+			return err
+		}
+		select { // another node may be spreading them, or an election be under way
+		case <-time.After(requestAgain):
+		case <-ctx.Done():
+			return err
+		case <-b.node.ctx.Done():
+			return err
+		}
 	}
 }
 
@@ -92,21 +129,22 @@ func (n *Node) Retire() {
 	extra := map[string]int{} // given away here, which nobody knows yet
 	var all sync.WaitGroup
 	for id := n.ids() - 1; id > metaGroup; id-- {
-		n.handOver(uint16(id), extra, &all)
+		n.leaders.handOver(uint16(id), extra, &all)
 	}
 	all.Wait()
-	n.handOver(metaGroup, extra, &all) // to the last it says who is in the cluster
+	n.leaders.handOver(metaGroup, extra, &all) // to the last it says who is in the cluster
 	all.Wait()
 }
 
 // handOver gives one leadership to another node, on a goroutine of its own: each waits for what is under way in its group.
-func (n *Node) handOver(id uint16, extra map[string]int, all *sync.WaitGroup) {
+func (b *leaderBalancer) handOver(id uint16, extra map[string]int, all *sync.WaitGroup) {
+	n := b.node
 	g := n.group(id)
 	if g == nil || !g.Leads() || n.Err() != nil {
 		return
 	}
 	sit := n.reconcilers[id].situation(n.host.committed.Load(), n.serversOf(id))
-	sit.leads = func(id string) int { return len(n.ledBy(id)) + extra[id] }
+	sit.leads = func(id string) int { return len(b.ledBy(id)) + extra[id] }
 	heirs := sit.heirs()
 	if len(heirs) == 0 {
 		return

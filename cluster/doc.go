@@ -12,13 +12,15 @@
 //	Node ─┬─ group 0: metaHost   who is a member, where, and which node has which shard (meta.go); with several shards, their policies (policies.go)
 //	      ├─ groups 1 to N: the shards. A split adds one (split.go)
 //	      ├─ memberReconciler, one for each group: changes the group's members to what they should be (members.go, placement.go)
+//	      ├─ leaderBalancer: moves leaderships to where they serve best (balance.go, leaders.go)
 //	      ├─ fastFailover: replaces a leader whose process has died
 //	      ├─ monitor: measures this node's disk and network (vitals.go); its watchdog ends leaderships that commit nothing
 //	      ├─ exchangeAll: four times a second, and at once when something changes, nodes ask each other how they are (status.go, watch.go)
 //	      ├─ bundledShard, one for each shard: moves its bundles between nodes (bundles.go)
 //	      └─ View: all that a node knows of its cluster, for those who ask
 //
-// Pure functions decide: metaState.apply, planner, metaVoters, situation.next, successor, fitness. Only the leader of the meta group changes who is a member
+// Pure functions decide: metaState.apply, planner, metaVoters, situation.next, successor, fitness,
+// chooseLeaders. Only the leader of the meta group changes who is a member
 // and which node should have which shard, and spreads leaderships (balance.go). Only the leader of a group changes the group's members. What a node says
 // of its own state is used for questions of time alone: who seems alive, who has nearly caught up, where a client may look.
 //
@@ -51,8 +53,8 @@
 //
 // For as long as the node runs: Net.Serve, Node.exchangeAll, Node.watchLeaders, monitor.run,
 // splitDriver.run, and memberReconciler.run for each group. Node.arrive ends when the cluster
-// has heard of the start. For a while there are Node.balance's, Node.raiseLevel's, Node.acquaint's and Node.tidy's, one of each at most; Node.tellNode, one for each
-// node that messages wait for; Node.freshenFrom, one for each leader that is asked; Node.handOver's at the end; and one for each question to another
+// has heard of the start. For a while there are leaderBalancer.move, Node.raiseLevel's, Node.acquaint's and Node.tidy's, one of each at most; Node.tellNode, one for each
+// node that messages wait for; Node.freshenFrom, one for each leader that is asked; leaderBalancer.handOver's at the end; and one for each question to another
 // node. All end at Node.Close, or with the first fatal error.
 //
 // The monitor runs at most one probe of the disk and one of the network, and a goroutine for each

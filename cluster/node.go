@@ -204,12 +204,10 @@ type Node struct {
 	shards      atomic.Int32                                     // how many the cluster has, 0: not known yet
 	groups      [1 + store.MaxShards]atomic.Pointer[group.Group] // nil until opened
 	reconcilers [1 + store.MaxShards]*memberReconciler           // those of the groups that there are run
-	balancing   atomic.Bool                                      // leaderships are being spread
 	founded     atomic.Pointer[time.Time]                        // when this process began the cluster; nil: it did not
 	raising     atomic.Bool                                      // the feature level is being raised
 	tlsPort     atomic.Int32                                     // of options.Client, which may change
 	correcting  atomic.Bool                                      // the cluster is being told what this node's addresses are
-	uneven      time.Time                                        // since when they could be spread better, zero: they could not; exchangeAll's
 	started     atomic.Bool                                      // a member with all its groups: it takes what others send
 	current     atomic.Bool                                      // it has learned what was decided while it did not run
 	former      facts.Users                                      // as this node knew them when it started; openGroups'
@@ -221,6 +219,7 @@ type Node struct {
 	placed      placed // as this node knew when it started; openGroups'
 	watch       watch
 	monitor     monitor
+	leaders     leaderBalancer
 	failover    fastFailover
 	broadcasts  broadcasts
 	exchange    chan struct{} // kicked when others should hear of this node at once
@@ -274,6 +273,7 @@ func OpenNode(ctx context.Context, o NodeOptions) (*Node, error) {
 	n.host = newMetaHost(n.options.Level, n.learned)
 	n.watch.init(n.options.Timing.Election)
 	n.monitor.node = n
+	n.leaders.node = n
 	n.failover.init()
 	n.splits.init(n)
 	n.broadcasts.init()

@@ -281,35 +281,3 @@ func sameSet(a, b []string) bool {
 	slices.Sort(b)
 	return slices.Equal(a, b)
 }
-
-// handover says that a node should take over the leadership of a group.
-type handover struct {
-	group    uint16
-	from, to string
-}
-
-// spread returns which leaderships should move so that each node leads about as many shards. leaders says who leads now, voters who
-// could.
-func spread(leaders map[uint16]string, voters map[uint16][]string) []handover {
-	load := map[string]int{}
-	var groups []uint16
-	for group, id := range leaders {
-		load[id]++
-		groups = append(groups, group)
-	}
-	slices.Sort(groups)
-	var moves []handover
-	for _, group := range groups {
-		from := leaders[group]
-		to := slices.Clone(voters[group])
-		slices.Sort(to)
-		slices.SortStableFunc(to, func(a, b string) int { return cmp.Compare(load[a], load[b]) })
-		if len(to) == 0 || load[from] < load[to[0]]+2 {
-			continue
-		}
-		load[from]--
-		load[to[0]]++
-		moves = append(moves, handover{group, from, to[0]})
-	}
-	return moves
-}

@@ -60,8 +60,8 @@ func TestEvenAndSpread(t *testing.T) {
 	if moved := newPlanner(s, settled(s, but("b"))).rebalance(); len(moved) != 0 {
 		t.Errorf("even moves to the dead: %+v", moved)
 	}
-	voters := map[uint16][]string{1: {"a", "b"}, 2: {"a", "b"}, 3: {"a", "b"}, 4: {"a"}}
-	got := spread(map[uint16]string{1: "a", 2: "a", 3: "a", 4: "a"}, voters)
+	both := []string{"a", "b"}
+	got := chooseLeaders([]leadership{{1, "a", both}, {2, "a", both}, {3, "a", both}, {4, "a", both[:1]}})
 	if want := []handover{{1, "a", "b"}, {2, "a", "b"}}; !slices.Equal(got, want) {
 		t.Errorf("spread: %+v, want %+v", got, want)
 	}

@@ -22,7 +22,7 @@ func (n *Node) Rebalance(ctx context.Context) error {
 	if err := n.spreadReplicas(ctx); err != nil {
 		return err
 	}
-	return cmp.Or(n.plan(n.host.committed.Load()).unbalanced(), n.spreadLeaders(ctx))
+	return cmp.Or(n.plan(n.host.committed.Load()).unbalanced(), n.leaders.spread(ctx))
 }
 
 // awaitZones fails if only some of the live nodes have a zone. Just after a restart or an upgrade,
@@ -150,42 +150,4 @@ func (p *planner) unbalanced() error {
 		}
 	}
 	return nil
-}
-
-// spreadOnce spreads the leaderships over the fit nodes. It fails if an unfit node lacks its share,
-// unless that node is merely far away.
-func (n *Node) spreadOnce(ctx context.Context) error {
-	v := n.View()
-	moves, err := v.handovers(func(m *NodeView) bool { return v.worst(m.ID).Grade != facts.Distant })
-	var unfit error
-	for _, h := range moves {
-		if f := v.worst(h.to); f.Grade > facts.Behind {
-			unfit = unfitError(h.to, h.group, f)
-		}
-	}
-	if unfit != nil {
-		moves, err = v.handovers(func(m *NodeView) bool { return v.worst(m.ID).Grade <= facts.Behind })
-	}
-	for _, h := range moves {
-		if err == nil {
-			err = n.Transfer(ctx, h.group, h.to)
-		}
-	}
-	return cmp.Or(err, unfit)
-}
-
-func (n *Node) spreadLeaders(ctx context.Context) error {
-	for began := time.Now(); ; {
-		err := n.spreadOnce(ctx)
-		if err == nil || time.Since(began) >= 2*fitWithin {
-			return err
-		}
-		select { // another node may be spreading them, or an election be under way
-		case <-time.After(requestAgain):
-		case <-ctx.Done():
-			return err
-		case <-n.ctx.Done():
-			return err
-		}
-	}
 }

@@ -144,7 +144,7 @@ func (s *memberReconciler) situation(state *metaState, servers []server) *situat
 		yield:   !mayLead(n.identity.NodeID) || n.diskReady() != nil,
 		leader:  func(id string) bool { return mayLead(id) && !n.watch.full(id) },
 		fitness: func(id string) facts.Fitness { return fit[id] },
-		leads:   func(id string) int { return len(n.ledBy(id)) }, turn: int(s.group),
+		leads:   func(id string) int { return len(n.leaders.ledBy(id)) }, turn: int(s.group),
 	}
 	sit.zones = state.zones()
 	sit.leaves = func(id string) bool {

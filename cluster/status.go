@@ -91,7 +91,7 @@ func (n *Node) exchangeAll() {
 			}
 			n.tidy()
 			n.tendBundles()
-			n.balance(state)
+			n.leaders.balance(state)
 			n.correctRecord(state)
 			n.acquaint()
 			for _, s := range n.reconcilers {
