@@ -27,6 +27,11 @@ type ClusterStatus struct {
 	// SlotRules reports whether the keys of a command must share a slot.
 	SlotRules bool                `json:"slot_rules"`
 	Split     *ClusterStatusSplit `json:"split,omitempty"`
+	// StandalonePort is the standalone-port of Self, 0 if it has none.
+	StandalonePort int `json:"standalone_port,omitempty"`
+	// Standalone reports whether the request came through a standalone-port. The client may then be
+	// unable to reach the addresses in Nodes.
+	Standalone bool `json:"standalone,omitempty"`
 	// Log is what Self measures of its log: what INFO cluster shows as cluster_log_….
 	Log map[string]any `json:"log,omitempty"`
 	// Survives and Findings are the results of the health checks. Up to release 0.4.0 both are nil.
@@ -206,6 +211,8 @@ func clusterStatus(c *command.Ctx) {
 	t := topology(c)
 	status := ClusterStatus{State: "ok", Waiting: t.Waiting, Self: t.Nodes[t.Self].ID, Epoch: t.Epoch, Level: t.Level, Replicas: t.Replicas}
 	status.SlotRules, status.Split = len(t.Shards) > 0 && c.Node.SlotRules(t), splitStatus(t)
+	status.StandalonePort = c.Node.Settings.StandalonePort()
+	status.Standalone = c.S.Standalone
 	if c.Node.ClusterDown(t) {
 		status.State = "fail"
 	}
