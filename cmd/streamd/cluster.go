@@ -134,7 +134,10 @@ func demoCommand() *cobra.Command {
 		Short: "Run a cluster of three nodes on this machine until Ctrl-C",
 		Long: `demo runs three nodes as processes of their own, on ports 7001 to 7003 for clients, 8001 to 8003 for the console and 17001
 to 17003 for each other, with certificates made for them. Started again it goes on with the data in its directory. A node that is killed is started again: try it. One that
-was removed from the cluster stays away until its data is removed.`,
+was removed from the cluster stays away until its data is removed.
+
+At the ports 7651 to 7653 (standalone-port) the cluster looks like one Redis, so any client works
+there. If one of them is in use, its node runs without it.`,
 		Args: usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			d.Out, d.Attributes = cmd.OutOrStdout(), ownGroup()

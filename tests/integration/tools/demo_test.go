@@ -111,7 +111,20 @@ func (d *demo) stop() {
 func TestDemo(t *testing.T) {
 	suite.Long(t, "it waits for elections")
 	t.Parallel()
-	d := startDemo(t, filepath.Join(t.TempDir(), "demo"), kit.FreePorts(t))
+	const peer, standalone = kit.PeerOffset, 650
+	port := suite.FreePort(t, 1, 2, peer, peer+1, peer+2, standalone, standalone+1, standalone+2)
+	busy := kit.Must[net.Listener](t)(net.Listen("tcp", kit.LocalAddr(port+standalone+2)))
+	defer func() { _ = busy.Close() }()
+	d := startDemo(t, filepath.Join(t.TempDir(), "demo"), port)
+	offered := []string{kit.LocalAddr(port + standalone), kit.LocalAddr(port + standalone + 1)}
+	for _, want := range []string{"node c runs without standalone-port", "one Redis at " + strings.Join(offered, " or ") + "\n"} {
+		if !strings.Contains(d.cmd.Log.String(), want) {
+			t.Errorf("the output lacks %q:\n%s", want, d.cmd.Log)
+		}
+	}
+	for _, addr := range offered {
+		kit.ClientAt(t, addr).WantText("role:master", "INFO replication")
+	}
 	if text, err := d.ask(1, "status"); err != nil || !strings.Contains(text, "3, all online") {
 		t.Fatalf("status: %s (%v)", text, err)
 	}

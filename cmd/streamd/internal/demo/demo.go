@@ -27,6 +27,8 @@ import (
 const (
 	demoPeerOffset = 10000
 	demoHTTPOffset = 1000
+	// demoStandaloneOffset is no round number, which the --port of a second demo is likely to add.
+	demoStandaloneOffset = 650
 	// demoUp bounds the wait for the cluster, demoDown that for a node to end before it is killed.
 	demoUp   = time.Minute
 	demoDown = 15 * time.Second
@@ -67,6 +69,9 @@ type demoNode struct {
 	args       []string
 	demo       *Cluster
 	away       atomic.Bool // it has ended by itself, and is not started again as long as it has data
+
+	standalonePort int
+	hasStandalone  atomic.Bool // standalonePort was free at the node's last start
 
 	mu  sync.Mutex // guards cmd: the goroutine that revives it and the one that ends it
 	cmd *exec.Cmd
@@ -123,16 +128,21 @@ func (d *Cluster) Run(signals <-chan os.Signal) (err error) {
 func (d *Cluster) free() error {
 	for i := range demoNames() {
 		for _, port := range []int{d.Port + i, d.Port + i + demoHTTPOffset, d.Port + i + demoPeerOffset} {
-			listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
-			if err != nil {
-				return err
-			}
-			if err := listener.Close(); err != nil {
+			if err := tryPort(port); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// tryPort returns an error if a node could not listen at a port.
+func tryPort(port int) error {
+	listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+	if err != nil {
+		return err
+	}
+	return listener.Close()
 }
 
 func (d *Cluster) certs() string { return filepath.Join(d.Dir, "certs") }
@@ -170,6 +180,7 @@ func (d *Cluster) nodes() []*demoNode {
 		nodes = append(nodes, &demoNode{
 			name: name, addr: net.JoinHostPort("127.0.0.1", port), data: filepath.Join(d.Dir, name, "data"),
 			logFile: filepath.Join(d.Dir, name, "log"), args: args, demo: d,
+			standalonePort: d.Port + i + demoStandaloneOffset,
 		})
 	}
 	return nodes
@@ -231,6 +242,13 @@ func (n *demoNode) start() error {
 	}
 	defer func() { _ = log.Close() }() // the process has its own
 	cmd := exec.Command(n.demo.program, n.args...)
+	err = tryPort(n.standalonePort)
+	n.hasStandalone.Store(err == nil)
+	if err == nil {
+		cmd.Args = append(cmd.Args, "--standalone-port", strconv.Itoa(n.standalonePort))
+	} else {
+		n.demo.say("node %s runs without standalone-port: %v", n.name, err)
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	for _, variable := range os.Environ() {
 		if !strings.HasPrefix(variable, "STREAMD_") { // they are settings, of one server
@@ -289,7 +307,7 @@ func clusterUp(ctx context.Context, addr string, left int) bool {
 }
 
 func (d *Cluster) banner(nodes []*demoNode) {
-	lines := []string{"the cluster is up"}
+	lines := append([]string{"the cluster is up"}, standaloneLines(nodes)...)
 	for _, n := range nodes {
 		lines = append(lines, fmt.Sprintf("  %s  %s  process %d  log %s", n.name, n.addr, n.pid(), n.logFile))
 	}
@@ -297,6 +315,27 @@ func (d *Cluster) banner(nodes []*demoNode) {
 	first, _ := strconv.Atoi(port)
 	d.say("%s\nconsole  http://127.0.0.1:%d/\ntry\n  redis-cli -c -p %s XADD orders '*' item book\n  streamd cluster status --addr %s\n  curl http://127.0.0.1:%d/metrics\n  kill -9 %d\nCtrl-C ends all of them",
 		strings.Join(lines, "\n"), first+demoHTTPOffset, port, nodes[0].addr, first+demoHTTPOffset, nodes[0].pid())
+}
+
+// standaloneLines returns the part of the banner about standalone-port. Its example uses the last
+// node, because the banner suggests killing the first.
+func standaloneLines(nodes []*demoNode) []string {
+	var addrs []string
+	port := ""
+	for _, n := range nodes {
+		if n.hasStandalone.Load() {
+			port = strconv.Itoa(n.standalonePort)
+			addrs = append(addrs, net.JoinHostPort("127.0.0.1", port))
+		}
+	}
+	if addrs == nil {
+		return nil
+	}
+	return []string{
+		"any client sees one Redis at " + strings.Join(addrs, " or "),
+		"  redis-cli -p " + port + " XADD orders '*' item book",
+		"nodes, for cluster clients",
+	}
 }
 
 // tail is the end of a log file.
