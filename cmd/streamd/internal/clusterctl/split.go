@@ -56,6 +56,9 @@ func (s *Splitter) Run() error {
 			return err
 		}
 	}
+	if len(shards) == 1 && (status.Standalone || status.StandalonePort != 0) {
+		s.noteStandalone()
+	}
 	if s.Check {
 		return s.listObstacles(status, shards)
 	}
@@ -86,6 +89,15 @@ func (s *Splitter) preview(steps []splitStep) error {
 			cli.Mebibytes(c.Bytes), cli.Mebibytes(c.DiskBytes), fmt.Sprintf("about %d ms", c.PauseMS))
 	}
 	return t.Print(s.Out)
+}
+
+// noteStandalone says what the first split changes for the clients of standalone-port.
+func (s *Splitter) noteStandalone() {
+	s.say("with several shards, standalone-port differs from one Redis (docs/one-address.md#several-shards):")
+	s.say("  the keys of a command, transaction or script must share a slot, and there is only database 0")
+	s.say("  all its clients meet at one node, which forwards commands to the other leaders")
+	s.say("  SCAN, KEYS, DBSIZE and XQUEUES may lag, and fail unless that node has a replica of each shard")
+	s.say("  FLUSHALL and CLIENT TRACKING work fully only while that node leads all shards")
 }
 
 // ask returns an error unless the user agrees.
