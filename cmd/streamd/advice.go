@@ -103,6 +103,8 @@ func advice(err error) string {
 			"or give this server another --port or address."
 	case errors.As(err, new(connect.OtherServerError)):
 		return "`" + showListeners + "` shows what listens there. Give the address of a streamd, or stop the other server and start one."
+	case connect.ShardsElsewhere.In(err):
+		return "Give the address of any node that `streamd cluster nodes` lists: this command then asks each leader."
 	case connect.Code(err) == "CLUSTERDOWN":
 		return "`streamd cluster status` says why."
 	case errors.Is(err, syscall.ECONNREFUSED):

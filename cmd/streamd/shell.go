@@ -44,11 +44,12 @@ func (c *connection) openStream(ctx context.Context, cmd *cobra.Command, key str
 		return nil, err
 	}
 	v, _ := client.Once("INFO", "server") // the user may lack the permission
-	if err := connect.NotStreamd(client.Addr(), connect.ParseInfo(v)); err != nil {
+	info := connect.ParseInfo(v)
+	if err := connect.NotStreamd(client.Addr(), info); err != nil {
 		client.Close()
 		return nil, err
 	}
-	return &shell.Stream{Client: client, Key: key, Note: c.note}, nil
+	return &shell.Stream{Client: client, Key: key, Note: c.note, Standalone: info.StandaloneShards() > 0}, nil
 }
 
 // notes returns a function that prints remarks above the progress line.

@@ -111,7 +111,7 @@ func askStatus(c *connect.Conn) (s *serverStatus, err error) {
 	if f := importer.FollowingIn(info, sharded); f.Addr != "" && info["cluster_waiting_for"] == "" {
 		s.Source = &f
 	}
-	if _, waits := info["cluster_waiting_for"]; sharded || waits {
+	if _, waits := info["cluster_waiting_for"]; sharded || waits || info.StandaloneShards() > 0 {
 		if s.Cluster, err = clusterctl.Status(c); err != nil {
 			return s, err
 		}

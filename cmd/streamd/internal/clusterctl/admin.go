@@ -35,6 +35,29 @@ func (a *Admin) at(addr string, words ...string) (v resp.Value, err error) {
 	return v, err
 }
 
+// standalone reports whether a talks to a standalone-port. The user may lack the permission to ask.
+func (a *Admin) standalone() bool {
+	s, err := Status(a.Conn)
+	return err == nil && s.Standalone
+}
+
+// moveLeaders sends a command that moves leaders and may run twice. At a standalone-port the move
+// itself can end the connection, so the command is repeated at the new leader.
+func (a *Admin) moveLeaders(words ...string) error {
+	const maxRepeats = 3
+	repeats := 0
+	if a.standalone() {
+		repeats = maxRepeats
+	}
+	for ; ; repeats-- {
+		_, err := a.Do(words...)
+		if repeats == 0 || !connect.InDoubt(err) || !a.Sleep(pollInterval) {
+			return err
+		}
+		a.TurnTo(a.Addr)
+	}
+}
+
 // atLeader sends a command that may run twice to the leader of a slot, and repeats it while the
 // leader changes.
 func (a *Admin) atLeader(slot int, words ...string) (v resp.Value, err error) {

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/server/admin"
 )
 
 // Rebalance spreads leaders and replicas.
 func (a *Admin) Rebalance() error {
-	if _, err := a.Do("CLUSTER", "REBALANCE"); err != nil {
+	if err := a.moveLeaders("CLUSTER", "REBALANCE"); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(a.Out, "leaders and replicas are spread evenly")
@@ -28,6 +29,9 @@ func (a *Admin) Add(address string, peerPort int) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || host == "" || strings.Contains(address, "@") {
 		return cli.Usagef("%q is not an address: give HOST:PORT", address)
+	}
+	if a.standalone() {
+		return connect.NeedsNodes(a.Addr, "adding a node")
 	}
 	ips, err := net.DefaultResolver.LookupHost(a.Context(), host)
 	if err != nil {
@@ -54,6 +58,9 @@ func (a *Admin) Remove(word string) error {
 	s, err := Status(a.Conn)
 	if err != nil {
 		return err
+	}
+	if s.Standalone {
+		return connect.NeedsNodes(a.Addr, "removing a node")
 	}
 	n, err := findNode(s, word)
 	if id, wrong := hex.DecodeString(word); err != nil && wrong == nil && len(id) == nodeIDBytes && s.Waiting == "" {
@@ -124,7 +131,7 @@ func (a *Admin) onNode(word, done, subcommand string, more ...string) error {
 	if err != nil {
 		return err
 	}
-	if _, err = a.Do(append([]string{"CLUSTER", subcommand, n.ID}, more...)...); err == nil {
+	if err = a.moveLeaders(append([]string{"CLUSTER", subcommand, n.ID}, more...)...); err == nil {
 		a.say("node %s is %s", Label(n), done)
 	}
 	return err
@@ -139,6 +146,9 @@ func (a *Admin) Snapshot(nodes []string) error {
 	n, err := findNode(s, append(nodes, s.Self)[0])
 	if err != nil {
 		return err
+	}
+	if s.Standalone && n.ID != s.Self {
+		return connect.NeedsNodes(a.Addr, "a snapshot at node "+Label(n))
 	}
 	if _, err = a.at(NodeAddr(a.Conn, s, n), "CLUSTER", "SNAPSHOT"); err == nil {
 		a.say("node %s has written snapshots of its shards", Label(n))

@@ -105,6 +105,10 @@ func (a *Admin) listCrossSlotUse(status *admin.ClusterStatus, n *admin.ClusterSt
 		a.say("node %s was not asked about its clients: its health is %s", Label(n), n.Health)
 		return
 	}
+	if status.Standalone && n.ID != status.Self {
+		a.say("node %s was not asked about its clients: that needs a node's own address", Label(n))
+		return
+	}
 	var c admin.SplitCheck
 	v, err := a.at(NodeAddr(a.Conn, status, n), "CLUSTER", "SPLITCHECK")
 	err = cmp.Or(err, json.Unmarshal(v.Text, &c))

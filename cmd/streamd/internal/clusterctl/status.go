@@ -50,8 +50,12 @@ func Leaders(c *connect.Conn) (m connect.SlotMap, err error) {
 	shards, err := shardMapOf(s)
 	for i, set := range shards {
 		if n, err := findNode(s, s.Shards[i].Leader); err == nil {
+			addr := NodeAddr(c, s, n)
+			if s.Standalone { // that port forwards to the leaders
+				addr = c.Addr
+			}
 			for _, r := range set {
-				m = append(m, connect.SlotRange{Range: r, Nodes: []string{NodeAddr(c, s, n)}})
+				m = append(m, connect.SlotRange{Range: r, Nodes: []string{addr}})
 			}
 		}
 	}

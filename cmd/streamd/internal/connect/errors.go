@@ -50,6 +50,7 @@ const (
 	ReplicaBehind    Reason = "is down or behind"
 	CrossSlotScripts Reason = "scripts have used"
 	SlotRulesRefused Reason = "cannot be turned on"
+	ShardsElsewhere  Reason = "standalone-port cannot run this"
 	StreamFull       Reason = "OOM stream "
 	aboutPassword    Reason = "password"
 	notDone          Reason = "ERR this was not done"

@@ -15,6 +15,8 @@ import (
 type Pool struct {
 	Nodes  []*Conn
 	Shards int // number of shards of a streamd cluster; 0 for anything else
+	// Standalone says that the only connection leads to the standalone-port of a cluster.
+	Standalone bool
 
 	members []string // addresses of a cluster's nodes, including replicas
 	owners  []*Conn  // the owner of each slot; nil: a single server
@@ -32,6 +34,10 @@ func OpenPool(first *Conn) (Pool, error) {
 			p.Shards++
 		}
 		err = p.findPrimaries(first)
+	} else if err == nil {
+		info, err = first.Info("server")
+		p.Shards = info.StandaloneShards()
+		p.Standalone = p.Shards > 0
 	}
 	for i := 0; i < len(p.Nodes) && err == nil; i++ {
 		err = p.Nodes[i].Connect()
@@ -132,7 +138,7 @@ func (p *Pool) Close() {
 }
 
 // Sharded reports whether the keys are in a cluster.
-func (p *Pool) Sharded() bool { return p.owners != nil }
+func (p *Pool) Sharded() bool { return p.owners != nil || p.Standalone }
 
 // Addrs returns the addresses of the servers that own the keys.
 func (p *Pool) Addrs() (all []string) {

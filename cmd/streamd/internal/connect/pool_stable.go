@@ -10,7 +10,7 @@ import (
 // Stable calls read, which asks each of p.Nodes for its keys. It returns ErrLeaderChanged if read
 // may have missed keys, because slots have moved since p was opened.
 func (p *Pool) Stable(read func() error) error {
-	if !p.Sharded() {
+	if p.owners == nil { // one connection shows all keys
 		return read()
 	}
 	before, err := p.terms()

@@ -46,14 +46,15 @@ func Meet(client *connect.Client) (*Server, error) {
 		s.nowMS = micros / 1000
 	}
 	s.cluster = info["cluster_enabled"] == "1"
-	if s.cluster {
+	if s.cluster || info.StandaloneShards() > 0 {
 		// Without the right to ask, the later commands will tell.
 		var status struct {
 			SlotRules bool `json:"slot_rules"`
 		}
 		v, _ := client.Do("CLUSTER", "STATUS")
 		slots, _ := client.Do("CLUSTER", "SLOTS")
-		s.slotRules = len(slots.Elems) > 1 || json.Unmarshal(v.Text, &status) == nil && status.SlotRules
+		several := len(slots.Elems) > 1 || info.StandaloneShards() > 1
+		s.slotRules = several || json.Unmarshal(v.Text, &status) == nil && status.SlotRules
 	}
 	settings, _ := client.Do("CONFIG", "GET", "stream-idmp-*") // the user may lack the right
 	for name, value := range connect.Members(settings) {

@@ -131,6 +131,9 @@ func (r *Backup) beginShards(shown *progress.Step, command ...string) ([]*backup
 		if len(s.Shards) == 0 {
 			return nil, fmt.Errorf("%s is not in a cluster yet", r.Addr)
 		}
+		if s.Standalone && !holdsAllShards(s) {
+			return nil, connect.NeedsNodes(r.Addr, "a backup of shards that the node behind it lacks")
+		}
 		var parts []*backupPart
 		for i := range s.Shards {
 			p, err := r.beginShard(s, &s.Shards[i], command...)
@@ -150,8 +153,21 @@ func (r *Backup) beginShards(shown *progress.Step, command ...string) ([]*backup
 	return nil, errors.New("shards are being split: run the backup again when that has ended")
 }
 
+// holdsAllShards reports whether the node that has sent s has a replica of each shard.
+func holdsAllShards(s *admin.ClusterStatus) bool {
+	for _, sh := range s.Shards {
+		if !slices.ContainsFunc(sh.Replicas, func(r admin.ClusterStatusReplica) bool { return r.Node == s.Self }) {
+			return false
+		}
+	}
+	return true
+}
+
 // beginShard asks the voters of a shard in turn: followers first, whose disks have less to do.
 func (r *Backup) beginShard(s *admin.ClusterStatus, sh *admin.ClusterStatusShard, command ...string) (p *backupPart, err error) {
+	if s.Standalone { // only this node is reachable; as a follower it catches up first
+		return beginPart(r.To(r.Addr), command, sh.ID)
+	}
 	err = errors.New("no replica of the shard is online")
 	for _, leader := range []bool{false, true} {
 		for _, replica := range sh.Replicas {

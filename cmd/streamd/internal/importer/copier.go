@@ -55,6 +55,7 @@ func (c *Copier) connect() {
 			c.keys.Add(-1)
 			c.left(Left{r.from, r.key, string(reason), machine.Unusable(string(reason))})
 		}}
+		c.pipes[n].bySlot = c.to.Standalone && c.to.Shards > 1
 	}
 }
 

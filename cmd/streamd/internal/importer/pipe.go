@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine"
 )
 
 const (
@@ -24,6 +25,7 @@ type pipe struct {
 	out     []byte // the queued requests, encoded
 	refused func(r request, reason resp.Error)
 	sending func() error // is called before a batch leaves
+	bySlot  bool         // batches are sorted by slot
 }
 
 // request is a command that is queued or awaits its reply. If key is nil, an error reply to the
@@ -69,6 +71,9 @@ func (p *pipe) advance() error {
 		if err := p.sending(); err != nil {
 			return err
 		}
+		if p.bySlot {
+			p.sortBySlot()
+		}
 		if err := p.Send(p.out); err != nil {
 			return err
 		}
@@ -89,6 +94,16 @@ func (p *pipe) advance() error {
 		}
 	}
 	return nil
+}
+
+// sortBySlot puts the queued requests of each shard together. A node that forwards waits for all
+// replies whenever the shard changes, which would cost a commit for nearly every key.
+func (p *pipe) sortBySlot() {
+	slices.SortStableFunc(p.queued, func(a, b request) int { return machine.Slot(a.key) - machine.Slot(b.key) })
+	p.out = p.out[:0]
+	for _, r := range p.queued {
+		p.out = append(p.out, r.text...)
+	}
 }
 
 // drain waits for all replies.

@@ -57,6 +57,9 @@ func (x *Run) Do(ctx context.Context) error {
 		return err
 	}
 	defer to.Close()
+	if err := x.checkStandalone(to, false); err != nil {
+		return err
+	}
 	if x.Path != "" {
 		return x.copyFiles(ctx, to)
 	} else if follows {
@@ -67,6 +70,9 @@ func (x *Run) Do(ctx context.Context) error {
 		return err
 	}
 	defer from.Close()
+	if err := x.checkStandalone(from, true); err != nil {
+		return err
+	}
 	switch {
 	case x.Back:
 		return x.goBack(ctx, from, to, keepOpen)

@@ -84,7 +84,7 @@ func (s *Stream) largestEntry() int {
 			}
 		}
 	}
-	if s.Client.InCluster() {
+	if s.Client.InCluster() || s.Standalone {
 		limit = min(limit, clusterEntryBytes)
 	}
 	return int(limit)

@@ -16,6 +16,8 @@ type Stream struct {
 	Client *connect.Client
 	Key    string
 	Note   func(text string) // tells the user something that is no failure
+
+	Standalone bool // Client talks to the standalone-port of a cluster
 }
 
 // state holds the names and values of a reply about a stream. It is nil if there is no stream.
