@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -99,7 +100,20 @@ func TestWorkerScenes(t *testing.T) {
 		}
 	}
 	lanes.Go(func() { t.Run("payloads", func(t *testing.T) { payloadsCrossLanguages(t, p) }) })
-	t.Run("failover", func(t *testing.T) { workersFailOver(t, kit.StartTrio(t, kit.PlainBinary, "--include", conf)) })
+	t.Run("failover", func(t *testing.T) {
+		c := kit.StartTrio(t, kit.PlainBinary, "--include", conf)
+		workersFailOver(t, c, c.Nodes[0].Addr+","+c.Nodes[1].Addr+","+c.Nodes[2].Addr)
+	})
+	for _, shards := range []string{"1", "3"} {
+		t.Run("one address "+shards, func(t *testing.T) {
+			// The scene's own client needs cluster-forward, because it talks to a node.
+			c := kit.StartEach(t, kit.PlainBinary, func() []string {
+				return []string{"--include", conf, "--standalone-port", kit.FreePort(t), "--cluster-shards", shards, "--cluster-forward", "yes"}
+			})
+			c.Replicated(kit.Must[int](t)(strconv.Atoi(shards)))
+			workersFailOver(t, c, c.Balance())
+		})
+	}
 	t.Run("no leader", func(t *testing.T) {
 		workersWithoutLeader(t, kit.StartSentinelTrio(t, kit.PlainBinary, "--include", conf))
 	})
@@ -182,10 +196,10 @@ func (s *workerScene) wrongPassword() {
 }
 
 // workersFailOver kills the leader for good while each worker has a job and a blocked read.
-func workersFailOver(t *testing.T, c *kit.Trio) {
+func workersFailOver(t *testing.T, c *kit.Trio, addrs string) {
 	workers := map[*workerScene]*suite.Process{}
 	for _, kind := range workerKinds {
-		s := newWorkerScene(t, kind, c.Leader, c.Nodes[0].Addr+","+c.Nodes[1].Addr+","+c.Nodes[2].Addr)
+		s := newWorkerScene(t, kind, c.Leader, addrs)
 		s.set(sceneVisibility.String())
 		s.add("a")
 		workers[s] = s.start()
@@ -197,9 +211,17 @@ func workersFailOver(t *testing.T, c *kit.Trio) {
 	finishAfterFailover(workers)
 }
 
-// killLeader kills the leader for good.
+// killLeader kills the leader of the first shard for good.
 func killLeader(c *kit.Trio) {
-	leader := c.Leader()
+	at := -1
+	kit.Until(c.T, "a leader", func() bool {
+		at = slices.IndexFunc(c.Nodes, func(p *kit.Process) bool {
+			s := p.ClusterStatus(c.T)
+			return s.Shards[0].Leader == s.Self
+		})
+		return at >= 0
+	})
+	leader := c.Nodes[at]
 	leader.Kill()
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(p *kit.Process) bool { return p == leader })
 }

@@ -43,6 +43,10 @@ func TestQueueFollowsItsStream(t *testing.T) {
 			others[0].Launch()
 		})
 	})
+	t.Run("one address", func(t *testing.T) {
+		c := kit.StartStandaloneTrio(t, kit.PlainBinary)
+		queueThrough(t, redis.NewClient(&redis.Options{Addr: c.Balance()}), func() { killLeader(c) })
+	})
 	t.Run("split", func(t *testing.T) {
 		c := kit.StartTrio(t, kit.PlainBinary)
 		queueThrough(t, redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.Nodes[0].Addr}}), func() {
