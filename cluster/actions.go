@@ -19,7 +19,8 @@ import (
 // What users may ask of a cluster, through any of its nodes. Each waits for the outcome, or for the end of ctx.
 
 // Transfer makes a node the leader of a shard. What is under way is finished first. It refuses a
-// node that does not become fit within a few seconds.
+// node that does not become fit within a few seconds, or that balancing would replace with one in
+// the zone for leaders.
 func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
 	for began := time.Now(); ; {
 		v := n.View()
@@ -38,7 +39,7 @@ func (n *Node) Transfer(ctx context.Context, group uint16, to string) error {
 		case sh.Leader == "":
 			return noLeaderError(group)
 		}
-		if why := v.yields(group, to); why != nil {
+		if why := n.leaders.refuses(v, sh, to); why != nil {
 			return fmt.Errorf("node %s cannot lead: %w", cmp.Or(v.Find(to).Name, to), why)
 		}
 		if f := n.assess(group, sh.servers())[to]; f.Grade != facts.Fit {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,11 +48,34 @@ func (b *leaderBalancer) trusts(v *View, m *NodeView) bool {
 	return v.worst(m.ID).Grade <= facts.Behind && !m.Probation && !b.node.watch.full(m.ID)
 }
 
+// observe keeps the probations of the other nodes. Every node does, because any may have to balance
+// or to choose its successor.
+func (b *leaderBalancer) observe() {
+	n := b.node
+	for id, length := range n.watch.noteFaults(n.View()) {
+		n.logger.Info("a node is silent or impaired: balancing avoids it until it restarts or passes a probation",
+			"node", id, "probation", length.String())
+	}
+}
+
+// refuses returns why a node should not be given a group, or nil: the handover would be undone.
+func (b *leaderBalancer) refuses(v *View, sh *ShardView, id string) error {
+	if why := v.yields(sh.Group, id); why != nil {
+		return why
+	}
+	trusted := v.candidates(sh, func(m *NodeView) bool { return b.trusts(v, m) })
+	if sh.Group != metaGroup && !v.preferred(id) && slices.ContainsFunc(trusted, v.preferred) {
+		return fmt.Errorf("cluster-leader-zone keeps the leaders in zone %s: "+
+			"change that setting on all nodes, or drain the leader", v.leaderZone())
+	}
+	return nil
+}
+
 // balance begins the handovers that have been due for a while. Only the leader of the meta group
 // does so, and therefore no two nodes work against each other.
 func (b *leaderBalancer) balance(state *metaState) {
 	n := b.node
-	if len(state.Shards) < 2 || !n.host.leads.Load() || b.moving.Load() || state.splitting() != nil {
+	if !n.host.leads.Load() || b.moving.Load() || state.splitting() != nil {
 		b.uneven = time.Time{}
 		return
 	}
@@ -78,7 +103,8 @@ func (b *leaderBalancer) move(moves []handover) {
 			n.logger.Info("leaderships are not spread yet", "group", h.group, "error", err)
 			return
 		}
-		n.logger.Info("a leadership was handed over so that nodes lead as many shards each", "group", h.group, "to", h.to)
+		n.logger.Info("a leadership was handed over to spread the leaders, or for cluster-leader-zone",
+			"group", h.group, "to", h.to)
 	}
 }
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,10 +34,11 @@ type absence struct {
 	Group     uint16 `json:"group"`
 	Leader    string `json:"leader"`
 	Term      uint64 `json:"term"`
-	Gone      bool   `json:"gone"`      // from who says it, who has looked at all that the leader sent
-	LastTerm  uint64 `json:"lastTerm"`  // of its log
-	LastIndex uint64 `json:"lastIndex"` // likewise
-	Ready     bool   `json:"ready"`     // it is eligible, and would not yield the leadership
+	Gone      bool   `json:"gone"`                // from who says it, who has looked at all that the leader sent
+	LastTerm  uint64 `json:"lastTerm"`            // of its log
+	LastIndex uint64 `json:"lastIndex"`           // likewise
+	Ready     bool   `json:"ready"`               // it is eligible, and would not yield the leadership
+	Preferred bool   `json:"preferred,omitempty"` // it is ready, and in the zone for leaders
 	eligible  bool   // it is in that term; who has just started may be in an earlier one, and would not be voted for
 	at        time.Time
 }
@@ -48,11 +50,12 @@ func (a *absence) newer(b *absence) bool {
 
 // before tells whether who says a shall stand rather than who says b, both of whose logs are as new.
 func (a *absence) before(b *absence, id, other string) bool {
-	return a.Ready && !b.Ready || a.Ready == b.Ready && id < other
+	return cmp.Or(trueFirst(a.Ready, b.Ready), trueFirst(a.Preferred, b.Preferred), cmp.Compare(id, other)) < 0
 }
 
 // successor returns which of the voters stands for election, by what they have said. Of those from whom the leader is gone it is the one with the newest
-// log; of equal ones, one that is ready, and then the first by id. ok is false unless the leader is gone from a majority of all voters.
+// log; of equal ones, one that is ready, then a preferred one, and then the first by id. ok is
+// false unless the leader is gone from a majority of all voters.
 func successor(voters []string, leader string, said map[string]absence) (best string, ok bool) {
 	gone := 0
 	for _, v := range voters {
@@ -186,6 +189,7 @@ func (n *Node) absence(id uint16, told *absence) (a absence, voters []string, sa
 		a.LastTerm, a.LastIndex = peer.LastEntry(g.Raft())
 		a.Gone, a.eligible = true, a.Term == term && g.Lack() == nil // whether it stands already or not, so that no other does beside it
 		a.Ready = a.eligible && n.View().yields(id, n.identity.NodeID) == nil && !n.monitor.vitals().Probation
+		a.Preferred = a.Ready && n.View().preferred(n.identity.NodeID)
 	}
 	a.at = time.Now()
 	return a, voters, g.Follows(leader, term)

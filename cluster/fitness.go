@@ -34,6 +34,7 @@ type evidence struct {
 func fitness(e evidence, peers []evidence, election time.Duration) facts.Fitness {
 	peerSync, syncKnown := majorityPace(peers, func(p evidence) latency { return p.Sync })
 	peerTrip, tripKnown := majorityPace(peers, func(p evidence) latency { return p.RoundTrip })
+	peerLost, _ := majorityPace(peers, func(p evidence) latency { return latency{High: max(p.DiskLost, 1)} })
 	// An entry waits for the request before it, and then for its own.
 	usualLag := min(election+2*(peerSync+peerTrip), laggingAfter)
 	caughtUp := e.lag < usualLag
@@ -53,6 +54,8 @@ func fitness(e evidence, peers []evidence, election time.Duration) facts.Fitness
 		return facts.Fitness{Grade: facts.Blocked, CaughtUp: caughtUp}
 	case syncKnown && e.Sync.Median >= max(facts.SlowSync, muchSlower*peerSync):
 		return facts.Fitness{Grade: facts.SlowDisk, Measured: e.Sync.Median, CaughtUp: caughtUp}
+	case syncKnown && e.DiskLost >= max(facts.HangLimit, muchSlower*peerLost):
+		return facts.Fitness{Grade: facts.SlowDisk, Measured: e.DiskLost, CaughtUp: caughtUp, Hangs: true}
 	case tripKnown && e.RoundTrip.Median >= max(longTrip, muchSlower*peerTrip):
 		return facts.Fitness{Grade: facts.Distant, Measured: e.RoundTrip.Median, CaughtUp: caughtUp}
 	case !caughtUp:

@@ -13,6 +13,8 @@ func TestFitness(t *testing.T) {
 		return evidence{vitals: vitals{Sync: latency{sync, sync}, RoundTrip: latency{trip, trip}}, lag: lag}
 	}
 	fast, slow, far, old := with(ms, ms, 0), with(300*ms, ms, 0), with(ms, 300*ms, 0), evidence{}
+	hung := fast
+	hung.DiskLost = facts.HangLimit
 	sound := []evidence{fast, fast}
 	for name, c := range map[string]struct {
 		e        evidence
@@ -32,6 +34,9 @@ func TestFitness(t *testing.T) {
 		"two of five slow":       {slow, []evidence{fast, slow, fast, fast}, facts.SlowDisk, true},
 		"slow beside a dead one": {slow, []evidence{fast, {vitals: fast.vitals, silent: true}}, facts.Fit, true},
 		"slow beside old ones":   {slow, []evidence{old, old}, facts.Fit, true},
+		"hangs":                  {hung, sound, facts.SlowDisk, true},
+		"two of three hang":      {hung, []evidence{fast, hung}, facts.Fit, true},
+		"hangs alone":            {hung, nil, facts.Fit, true},
 		"far":                    {far, sound, facts.Distant, true},
 		"all far":                {far, []evidence{far, far}, facts.Fit, true},
 		"blocked":                {evidence{vitals: vitals{Blocked: true}}, sound, facts.Blocked, true},
@@ -77,6 +82,37 @@ func TestWindowIgnoresShortSpells(t *testing.T) {
 			w.add(time.Second)
 			if l := w.latency(); (l.Median == time.Second) != (slow == 8) || slow >= 4 && l.High != time.Second {
 				t.Errorf("%d fast samples and %d slow ones: %+v", before, slow, l)
+			}
+		}
+	}
+}
+
+func TestHangs(t *testing.T) {
+	const s = time.Second
+	for _, c := range []struct {
+		hang, every time.Duration
+		slow        bool
+	}{
+		{4 * s, 10 * s, true},
+		{3 * s, 10 * s, true},
+		{4 * s, 20 * s, true},
+		{4 * s, 40 * s, false},
+		{s, 2 * s, false},
+		{time.Minute, time.Hour, false},
+	} {
+		for phase := time.Duration(0); phase < s; phase += s / 10 {
+			var h hangs
+			slow := false
+			for at := phase; at < 2*time.Minute; at += sampleEvery {
+				waiting := at % c.every
+				if waiting >= c.hang {
+					waiting = 0
+				}
+				h.add(waiting)
+				slow = slow || h.total() >= facts.HangLimit
+			}
+			if slow != c.slow {
+				t.Errorf("%v of every %v, sampled from %v: slow is %v", c.hang, c.every, phase, slow)
 			}
 		}
 	}

@@ -7,6 +7,10 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 )
 
+// leaderZoneLevel is the first feature level with a zone for leaders. An older program would spread
+// them again whenever it leads the meta group.
+const leaderZoneLevel = 7
+
 // leadership says who leads a shard, and who could.
 type leadership struct {
 	group      uint16
@@ -20,21 +24,35 @@ type handover struct {
 	from, to string
 }
 
-// chooseLeaders returns the handovers after which each node leads about as many shards.
-func chooseLeaders(shards []leadership) (moves []handover) {
+// chooseLeaders returns the handovers after which preferred nodes lead wherever they can, and the
+// nodes lead about as many shards each. A preferred leader is replaced only by a preferred node.
+func chooseLeaders(shards []leadership, preferred func(id string) bool) (moves []handover) {
 	load := map[string]int{}
 	for _, sh := range shards {
 		load[sh.leader]++
 	}
-	order := func(a, b leadership) int { return cmp.Compare(a.group, b.group) }
+	misplaced := func(sh leadership) bool {
+		return !preferred(sh.leader) && slices.ContainsFunc(sh.candidates, preferred)
+	}
+	// The shards that must move come first, because they may even out the load. The first shard
+	// comes last, because its handover closes the connections of standalone-port.
+	order := func(a, b leadership) int {
+		return cmp.Or(
+			trueFirst(misplaced(a), misplaced(b)),
+			trueFirst(a.group != shardGroup, b.group != shardGroup),
+			cmp.Compare(a.group, b.group),
+		)
+	}
+	better := func(a, b string) int {
+		return cmp.Or(trueFirst(preferred(a), preferred(b)), cmp.Compare(load[a], load[b]), cmp.Compare(a, b))
+	}
 	for _, sh := range slices.SortedFunc(slices.Values(shards), order) {
 		if len(sh.candidates) == 0 {
 			continue
 		}
-		to := slices.MinFunc(sh.candidates, func(a, b string) int {
-			return cmp.Or(cmp.Compare(load[a], load[b]), cmp.Compare(a, b))
-		})
-		if load[sh.leader] >= load[to]+2 {
+		to := slices.MinFunc(sh.candidates, better)
+		evens := preferred(to) == preferred(sh.leader) && load[sh.leader] >= load[to]+2
+		if evens || misplaced(sh) {
 			load[sh.leader]--
 			load[to]++
 			moves = append(moves, handover{sh.group, sh.leader, to})
@@ -54,7 +72,7 @@ func (v *View) handovers(suits func(*NodeView) bool) ([]handover, error) {
 		}
 		shards = append(shards, leadership{sh.Group, sh.Leader, v.candidates(sh, suits)})
 	}
-	return chooseLeaders(shards), nil
+	return chooseLeaders(shards, v.preferred), nil
 }
 
 // candidates returns the voters of a shard that suit, and would keep its leadership.
@@ -67,4 +85,38 @@ func (v *View) candidates(sh *ShardView, suits func(*NodeView) bool) (ids []stri
 		}
 	}
 	return ids
+}
+
+// leaderZone returns the zone in which more than half of the members want the leaders, or "". So
+// the result is the same on nodes whose own settings differ.
+func (v *View) leaderZone() string {
+	if v.Level < leaderZoneLevel {
+		return ""
+	}
+	votes := map[string]int{}
+	for i := range v.Nodes {
+		zone := v.Nodes[i].LeaderZone
+		votes[zone]++
+		if votes[zone] > len(v.Nodes)/2 {
+			return zone
+		}
+	}
+	return ""
+}
+
+// preferred reports whether a node is in the zone for leaders.
+func (v *View) preferred(id string) bool {
+	m := v.Find(id)
+	return m != nil && m.Zone != "" && m.Zone == v.leaderZone()
+}
+
+// rank orders successors that are equally fit. The lowest is the most likely to remain the leader.
+func (v *View) rank(id string) int {
+	switch m := v.Find(id); {
+	case m == nil || m.Probation:
+		return 2
+	case !v.preferred(id):
+		return 1
+	}
+	return 0
 }

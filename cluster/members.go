@@ -47,10 +47,12 @@ type situation struct {
 	servers []server
 	want    want
 	yield   bool                 // this node should lead nothing
+	hanging bool                 // this node is waiting for its disk
 	alive   func(id string) bool // it was heard lately
 	fitness func(id string) facts.Fitness
 	leader  func(id string) bool // it may lead: it is alive and should not yield itself
 	leads   func(id string) int  // how many groups it leads, nil: one is as good as another
+	rank    func(id string) int  // see View.rank; nil: all are equal
 	turn    int                  // among nodes that lead as many as each other, it is this one's
 	leaves  func(id string) bool // it is being removed from the cluster
 	zones   zones
@@ -85,6 +87,7 @@ func (s *situation) next() step {
 	switch own := s.fitness(s.self).Grade; {
 	case s.yield || !slices.Contains(s.want.voters, s.self):
 		return s.handOver(facts.Blocked) // a slow leader is better than one that cannot stay
+	case s.hanging && s.fitness(s.self).Hangs: // a handover needs the disk, so it waits
 	case own == facts.Distant || own == facts.SlowDisk: // the watchdog handles worse grades
 		return s.handOver(facts.Behind)
 	}
@@ -166,6 +169,9 @@ func (s *situation) heirs() (ids []string) {
 	if s.leads != nil && len(ids) > 0 {
 		ids = rotated(ids, s.turn)
 		slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.leads(a), s.leads(b)) })
+	}
+	if s.rank != nil {
+		slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.rank(a), s.rank(b)) })
 	}
 	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.fitness(a).Grade, s.fitness(b).Grade) })
 	return ids

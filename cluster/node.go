@@ -68,6 +68,9 @@ type NodeOptions struct {
 
 	// Zone names the nodes that may fail together with this one. It may be empty.
 	Zone string
+	// LeaderZone returns the zone whose nodes should lead the shards; nil or "": any. It counts if
+	// most members name the same one. It must not wait.
+	LeaderZone func() string
 	// RepairAfter returns how long a node may be down before others get its replicas; nil or 0:
 	// for ever. It must not wait.
 	RepairAfter func() time.Duration
@@ -143,6 +146,9 @@ func (o *NodeOptions) fill() error {
 		if *f == nil {
 			*f = func() {}
 		}
+	}
+	if o.LeaderZone == nil {
+		o.LeaderZone = func() string { return "" }
 	}
 	if o.Waiting == nil {
 		o.Waiting = func(string, string) {}

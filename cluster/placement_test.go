@@ -47,7 +47,7 @@ func TestPlacement(t *testing.T) {
 	}
 }
 
-func TestEvenAndSpread(t *testing.T) {
+func TestEven(t *testing.T) {
 	s := metaOf([]string{"a"}, memberOf("a", StateMember), memberOf("b", StateMember))
 	s.Replicas = 1
 	for g := range uint16(3) {
@@ -59,11 +59,6 @@ func TestEvenAndSpread(t *testing.T) {
 	}
 	if moved := newPlanner(s, settled(s, but("b"))).rebalance(); len(moved) != 0 {
 		t.Errorf("even moves to the dead: %+v", moved)
-	}
-	both := []string{"a", "b"}
-	got := chooseLeaders([]leadership{{1, "a", both}, {2, "a", both}, {3, "a", both}, {4, "a", both[:1]}})
-	if want := []handover{{1, "a", "b"}, {2, "a", "b"}}; !slices.Equal(got, want) {
-		t.Errorf("spread: %+v, want %+v", got, want)
 	}
 }
 

@@ -146,6 +146,8 @@ func (s *memberReconciler) situation(state *metaState, servers []server) *situat
 		fitness: func(id string) facts.Fitness { return fit[id] },
 		leads:   func(id string) int { return len(n.leaders.ledBy(id)) }, turn: int(s.group),
 	}
+	sit.hanging = n.logs.Waiting() >= facts.SlowSync
+	sit.rank = view.rank
 	sit.zones = state.zones()
 	sit.leaves = func(id string) bool {
 		m := state.find(id)

@@ -91,6 +91,7 @@ func (n *Node) exchangeAll() {
 			}
 			n.tidy()
 			n.tendBundles()
+			n.leaders.observe()
 			n.leaders.balance(state)
 			n.correctRecord(state)
 			n.acquaint()
@@ -149,6 +150,7 @@ func (n *Node) status() nodeStatus {
 	}
 	s.Vitals = n.monitor.vitals()
 	s.Full = s.Vitals.DiskWait >= stalledAfter || n.diskReady() != nil
+	s.LeaderZone = n.options.LeaderZone()
 	s.Users = n.ownUsers()
 	s.Room = *n.room.Load()
 	for id := range n.ids() {

@@ -21,6 +21,8 @@ func TestHeir(t *testing.T) {
 		{"ab", map[string]absence{"b": gone(2, 9)}, ""},
 		{"abcde", map[string]absence{"b": gone(2, 9), "c": gone(2, 9)}, ""},
 		{"abcde", map[string]absence{"d": gone(2, 9), "c": gone(2, 9), "e": gone(1, 20)}, "c"},
+		{"abc", map[string]absence{"b": {Gone: true}, "c": {Gone: true, Preferred: true}}, "c"},
+		{"abc", map[string]absence{"b": gone(2, 9), "c": {Gone: true, Preferred: true}}, "b"},
 		{"abcd", map[string]absence{"b": gone(2, 9), "c": gone(2, 9)}, ""},
 		{"abc", map[string]absence{"b": gone(2, 9), "c": {Gone: true, Ready: true, LastTerm: 2, LastIndex: 9}}, "c"},
 		{"abc", map[string]absence{"b": gone(2, 10), "c": {Gone: true, Ready: true, LastTerm: 2, LastIndex: 9}}, "b"},

@@ -111,6 +111,7 @@ func (n *Node) look() *View {
 		v.Messages, v.MessagesSent, v.MessagesReceived = n.net.Messages()
 	}
 	own := n.monitor.vitals()
+	leaderZone := n.options.LeaderZone()
 	n.watch.mu.Lock()
 	for _, m := range members {
 		nv := NodeView{m, facts.Contact{
@@ -123,7 +124,9 @@ func (n *Node) look() *View {
 			nv.Users, nv.Report = p.status.Users, p.report
 			nv.SyncTime = p.status.Vitals.Sync.Median
 			nv.Room = p.status.Room
-			nv.Probation = p.status.Vitals.Probation
+			nv.Probation = p.status.Vitals.Probation || p.probation.lasts(time.Now())
+			nv.DiskLost = p.status.Vitals.DiskLost
+			nv.LeaderZone = p.status.LeaderZone
 			if len(p.status.Groups) > 0 {
 				nv.LogBytes = p.status.Groups[0].LogBytes
 			}
@@ -140,6 +143,8 @@ func (n *Node) look() *View {
 			nv.SyncTime = own.Sync.Median
 			nv.Room = *n.room.Load()
 			nv.Probation = own.Probation
+			nv.DiskLost = own.DiskLost
+			nv.LeaderZone = leaderZone
 		}
 		n.addClockToView(&nv)
 		v.Nodes = append(v.Nodes, nv)
@@ -242,7 +247,7 @@ func (v *View) same(o *View) bool {
 		v.Split == o.Split && slices.EqualFunc(v.Nodes, o.Nodes, func(a, b NodeView) bool {
 		return a.Member == b.Member && a.Health == b.Health && a.Level == b.Level && a.Connected == b.Connected &&
 			a.SentinelPort == b.SentinelPort && a.NoRoom == b.NoRoom && a.WrongClock == b.WrongClock &&
-			a.Room.MemoryLimit == b.Room.MemoryLimit && a.Outrun == b.Outrun
+			a.Room.MemoryLimit == b.Room.MemoryLimit && a.Outrun == b.Outrun && a.LeaderZone == b.LeaderZone
 	}) &&
 		slices.EqualFunc(v.Shards, o.Shards, func(a, b ShardView) bool { return a.same(&b) })
 }

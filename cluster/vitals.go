@@ -18,8 +18,8 @@ const (
 	// sampleEvery is how often a node measures itself, and windowSamples how many samples it keeps.
 	sampleEvery   = time.Second
 	windowSamples = 15
-	// probation is how long balancing passes over a node that was impaired.
-	probation = 2 * time.Minute
+	// ownProbation is how long a node reports that it was impaired.
+	ownProbation = 2 * time.Minute
 
 	// A blocked node has recovered when it can send a large entry's worth of bytes to a majority.
 	netProbeBytes  = 512 << 10
@@ -32,6 +32,7 @@ type vitals struct {
 	Sync      latency       `json:"sync,omitzero"`
 	RoundTrip latency       `json:"trip,omitzero"`       // to the nearer half of the other nodes
 	DiskWait  time.Duration `json:"diskWait,omitempty"`  // of the write or sync under way
+	DiskLost  time.Duration `json:"diskLost,omitempty"`  // see hangs
 	Blocked   bool          `json:"blocked,omitempty"`   // see facts.Blocked
 	Probation bool          `json:"probation,omitempty"` // it was impaired lately
 }
@@ -61,6 +62,32 @@ func (w window) latency() (l latency) {
 	return l
 }
 
+// hangs has the time that each recent sample has lost to the disk, the oldest first. The median of
+// the syncs misses a disk that is fast between its hangs.
+type hangs [facts.HangWindow / sampleEvery]time.Duration
+
+// add takes a sample of the wait that is under way. A wait counts once it exceeds a second, and
+// until it is a stall. So one hang alone stays below facts.HangLimit.
+func (h *hangs) add(waiting time.Duration) {
+	var lost time.Duration
+	switch {
+	case waiting <= sampleEvery || waiting >= stalledAfter:
+	case waiting <= 2*sampleEvery: // the sample before has not counted it
+		lost = waiting
+	default:
+		lost = sampleEvery
+	}
+	copy(h[:], h[1:])
+	h[len(h)-1] = lost
+}
+
+func (h *hangs) total() (lost time.Duration) {
+	for _, d := range h {
+		lost += d
+	}
+	return lost
+}
+
 // monitor measures the vitals of this node.
 type monitor struct {
 	node                    *Node
@@ -69,6 +96,7 @@ type monitor struct {
 	mu           sync.Mutex // guards the fields below; no other lock is taken while it is held
 	current      vitals
 	syncs, trips window
+	hangs        hangs
 	counted      aof.TimingStats // the log's syncs at the last sample
 	impairedAt   time.Time
 }
@@ -113,6 +141,7 @@ func (m *monitor) sample() (probe bool) {
 		probe = max(m.current.Sync.High, m.syncs[len(m.syncs)-1]) >= facts.SlowSync
 	}
 	m.counted = syncs
+	m.hangs.add(waiting)
 	if len(trips) > 0 {
 		m.trips.add(trips[(len(trips)-1)/2])
 	}
@@ -122,7 +151,8 @@ func (m *monitor) sample() (probe bool) {
 	m.current.Sync = m.syncs.latency()
 	m.current.RoundTrip = m.trips.latency()
 	m.current.DiskWait = waiting
-	m.current.Probation = time.Since(m.impairedAt) < probation
+	m.current.DiskLost = m.hangs.total()
+	m.current.Probation = time.Since(m.impairedAt) < ownProbation
 	return probe
 }
 

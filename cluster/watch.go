@@ -29,7 +29,8 @@ type nodeStatus struct {
 	Others  []otherNode  `json:"others,omitempty"`  // what it has heard of them lately
 	Level   int          `json:"level,omitempty"`   // the feature level that its program knows; 0.1.0 does not tell it
 
-	SentinelPort int `json:"sentinelPort,omitempty"` // see NodeOptions
+	SentinelPort int    `json:"sentinelPort,omitempty"` // see NodeOptions
+	LeaderZone   string `json:"leaderZone,omitempty"`   // see NodeOptions
 
 	Users facts.NodeUsers `json:"users,omitzero"`
 
@@ -100,6 +101,8 @@ type peerWatch struct {
 
 	life, former uint64 // of the process that was heard last, and of the one before
 	returns      int    // how often they have taken turns
+
+	probation probation // of the process that was heard last
 }
 
 // twinReturns is how often two processes take turns before both are taken to run. What the one before has said, a question and an answer, may come
@@ -169,6 +172,7 @@ func (w *watch) hear(s nodeStatus, answer bool) (news bool) {
 			p.returns = 0
 		}
 		p.life, p.former = s.Life, p.life
+		p.probation = probation{} // a restart is usually planned, or the repair
 	}
 	if answer {
 		p.report = *cmp.Or(s.Report, &facts.Report{})

@@ -34,6 +34,7 @@ func nodeOptions(st *settings.Settings, logger *slog.Logger) (cluster.NodeOption
 		},
 		SentinelPort: st.AnnounceSentinelPort(),
 		Zone:         st.ClusterZone(),
+		LeaderZone:   st.ClusterLeaderZone,
 		RepairAfter:  st.ClusterRepairAfter,
 	}
 	if st.JoinsPeers() {

@@ -52,7 +52,10 @@ type Contact struct {
 	Outrun bool // this node has no disk space for the log that the peer needs to catch up
 
 	SyncTime  time.Duration // median of the recent syncs of the node's log; 0: unknown
-	Probation bool          // the node was impaired lately, so balancing gives it no leadership
+	DiskLost  time.Duration // how long the node's disk has hung within HangWindow
+	Probation bool          // the node was impaired or silent lately, so balancing avoids it
+
+	LeaderZone string // the zone in which the node wants the leaders; "": none
 
 	ClockOffsetMS int64 // how far the peer's clock is ahead of the time that this node uses
 	WrongClock    bool  // the peer uses the majority's time, because its own clock differs

@@ -30,6 +30,9 @@ func clusterRows() []Row {
 		{Name: "cluster-replicas", Kind: Int, Default: "3", Min: 1, Max: 15, When: AtStart, Doc: "Copies of each shard in a new cluster; a majority of them must be up. Later it has no effect."},
 		{Name: "cluster-shards", Kind: Int, Default: "1", Min: 1, Max: 64, When: AtStart, Doc: "Shards of a new cluster, each with a leader of its own and as many slots. Only the node that begins the cluster looks at it, the one with `cluster-bootstrap` or the first of `cluster-peers` by name. `streamd cluster split` adds shards later."},
 		{Name: "cluster-zone", Kind: Zone, When: AtStart, Doc: "Zone of this node, such as its availability zone or rack. The replicas of each shard are spread over the zones. Give one to all nodes, or to none."},
+		{Name: "cluster-leader-zone", Kind: Zone,
+			Doc: "Zone whose nodes lead the shards while they are fit, such as the one nearest to the clients. " +
+				"The same on all nodes; the value of the majority counts."},
 		{Name: "cluster-machine", Kind: Host, When: AtStart,
 			Doc: "Machine that this node runs on, if nodes may share one, as containers do. " +
 				"`streamd status` reports a machine whose loss would cost a majority. It moves no replicas."},
@@ -81,6 +84,13 @@ func (s *Settings) ClusterName() string { return s.text("cluster-name") }
 
 // ClusterZone returns the zone of this node, "" for none.
 func (s *Settings) ClusterZone() string { return s.text("cluster-zone") }
+
+// ClusterLeaderZone returns the zone for leaders, "" for none. Callers need no lock.
+func (s *Settings) ClusterLeaderZone() string {
+	s.storing.Lock()
+	defer s.storing.Unlock()
+	return s.text("cluster-leader-zone")
+}
 
 // ClusterMachine returns the machine of this node, "" if it is unknown.
 func (s *Settings) ClusterMachine() string { return s.text("cluster-machine") }

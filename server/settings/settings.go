@@ -19,7 +19,7 @@ type Settings struct {
 	file   string         // the configuration file; "" none
 	users  []UserLine
 
-	storing sync.Mutex // guards values against BackedUp
+	storing sync.Mutex // guards values against BackedUp and ClusterLeaderZone
 
 	portablePoller  bool           // by PollerVariable
 	prioritySubnets []netip.Prefix // as values has them

@@ -38,9 +38,12 @@ type greyCluster struct {
 }
 
 // withLoad runs a test on a cluster whose leaders are spread. Afterwards all replicas must agree,
-// and have every answered write.
+// and have every answered write. Each node has a zone of its own name.
 func withLoad(t *testing.T, seed uint64, shards int, test func(*greyCluster)) {
 	c := planCluster(t, seed, 3, shards, false)
+	for _, n := range c.nodes {
+		n.zone = n.name
+	}
 	if *logFlag {
 		c.log = slog.New(slog.NewTextHandler(t.Output(), nil))
 	}

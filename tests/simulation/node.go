@@ -39,6 +39,8 @@ type node struct {
 	fs   *crashfs.FS
 	skew atomic.Int64 // of its clock, in nanoseconds
 	zone string
+	// leaderZone holds its cluster-leader-zone, a string.
+	leaderZone atomic.Value
 	// first tells that the cluster begins with it.
 	first bool
 	// full makes its disk report no free space.
@@ -135,6 +137,10 @@ func (p *process) open() error {
 		Advertise: p.n.name + ":" + peerPort, Client: cluster.ClientAddress{IP: p.n.name, Port: 1}, Insecure: true,
 		Bootstrap: p.n.first, Join: p.n.others(), Shards: p.n.c.shards,
 		Zone: p.n.zone, RepairAfter: func() time.Duration { return p.n.c.repairAfter },
+		LeaderZone: func() string {
+			zone, _ := p.n.leaderZone.Load().(string)
+			return zone
+		},
 		Hosts: func(shards int) (hosts []journal.Host) {
 			if err := p.bundles.Load(); err != nil {
 				p.fatal(err)

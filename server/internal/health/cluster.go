@@ -125,7 +125,7 @@ func checkUsers(c cluster, found report) {
 // None is a secret.
 var sharedSettings = []string{
 	"backup-target", "backup-keep", "backup-recipient", "backup-users",
-	"cluster-repair-after", "cluster-require-full-coverage", "cluster-timing",
+	"cluster-leader-zone", "cluster-repair-after", "cluster-require-full-coverage", "cluster-timing",
 	"databases", "maxmemory", "notify-keyspace-events",
 	"stream-idmp-duration", "stream-idmp-maxsize", "stream-max-delay", "stream-memory",
 }

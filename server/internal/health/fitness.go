@@ -28,6 +28,9 @@ func checkFitness(c cluster, found report) {
 		if worst.Grade == facts.Fit && n.SyncTime >= facts.SlowSync { // its peers are no faster
 			worst = facts.Fitness{Grade: facts.SlowDisk, Measured: n.SyncTime}
 		}
+		if worst.Grade == facts.Fit && n.DiskLost >= facts.HangLimit {
+			worst = facts.Fitness{Grade: facts.SlowDisk, Measured: n.DiskLost, Hangs: true}
+		}
 		if worst.Grade != facts.Fit {
 			found("node "+name(n)+" "+worst.String(), fitnessAdvice[worst.Grade])
 		}

@@ -25,6 +25,9 @@ func TestFitness(t *testing.T) {
 		{"[node c is at least 40s behind fewer than 3", 0, graded(facts.Lagging, 40*time.Second)},
 		{"[node c has a disk that has not answered for 3m0s fewer than 3", 0, graded(facts.Stalled, 3*time.Minute)},
 		{"[node a has a slow disk, whose syncs take 1s]", 1, func(r *rig) { r.Nodes[0].SyncTime = time.Second }},
+		{"[node a has a disk that has hung for at least 9s of the last 30s]", 1, func(r *rig) {
+			r.Nodes[0].DiskLost = 9 * time.Second
+		}},
 		{"[]", 1, func(r *rig) {
 			r.Shards[0].Replicas = on(0, 1, 2, 3)
 			r.Shards[0].Replicas[3].Loading = true

@@ -28,6 +28,7 @@ var checks = []check{
 	{name: "fitness", cluster: checkFitness},
 	{name: "replicas", cluster: checkReplicas},
 	{name: "zones", cluster: checkZones},
+	{name: "leaders", cluster: checkLeaderZone},
 	{name: "machines", cluster: checkMachines},
 	{name: "clocks", cluster: checkClocks},
 	{name: "users", cluster: checkUsers},
