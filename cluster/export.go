@@ -151,6 +151,9 @@ func (n *Node) catchUp(ctx context.Context, group uint16) (upTo uint64, err erro
 	ctx, cancel := context.WithTimeout(ctx, freshWithin)
 	defer cancel()
 	g := n.group(group)
+	if g == nil {
+		return 0, noLeaderError(group)
+	}
 	for {
 		answer, err := n.askFresh(ctx, group)
 		for err == nil && g.Applied() < answer.Applied {

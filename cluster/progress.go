@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -41,6 +42,19 @@ func (n *Node) AwaitApplied(ctx context.Context, shard int, index uint64) error 
 		call.Go(func() { _, _ = ask[struct{}](ctx, n, leader, callCommit, commitQuestion{id, index}) })
 	}
 	return g.AwaitApplied(ctx, index)
+}
+
+// CatchUp waits until this node has all writes that were answered before the call. It needs a
+// replica of each shard.
+func (n *Node) CatchUp(ctx context.Context) error {
+	shards := n.View().Shards
+	errs := make([]error, len(shards))
+	var all sync.WaitGroup
+	for i, sh := range shards {
+		all.Go(func() { _, errs[i] = n.catchUp(ctx, sh.Group) })
+	}
+	all.Wait()
+	return errors.Join(errs...)
 }
 
 // takeCommit answers callCommit.

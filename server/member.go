@@ -196,6 +196,7 @@ func (m *member) open(ctx context.Context) error {
 	s.executor.Lock()
 	m.session.Actions, m.session.Figures, m.session.Messenger = actions{node, m.publish}, figures{node}, messenger{node, m.session}
 	m.session.Logs = node
+	m.session.CatchUp = node.CatchUp
 	m.session.Sentinel.Confirm = node.ConfirmFirstShard
 	s.executor.Unlock()
 	s.replace(func() http.Source { return http.Source{Executor: s.executor, Syncs: node.Syncs} })

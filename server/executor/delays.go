@@ -4,7 +4,7 @@ import "github.com/streamd/streamd/server/command"
 
 // delays is a set of features that can make an admitted command wait at the gate. They are asked in
 // the order of their bits.
-type delays uint8
+type delays uint16
 
 const (
 	delayFollower delays = 1 << iota // entries that this follower has yet to apply
@@ -15,6 +15,7 @@ const (
 	delaySieve                       // readers with filters that lag behind the client
 	delaySnapshot                    // a snapshot that the client outruns
 	delayStage                       // large arguments that go to the log's file first
+	delayWhole                       // replicas that a read of all shards needs up to date
 )
 
 // activeDelays returns the features that may delay a command; mostly there are none. It reads the
@@ -45,6 +46,9 @@ func (ex *Executor) activeDelays(c *call, cost int) (active delays) {
 	if cost >= stagedCommand {
 		active |= delayStage
 	}
+	if c.s.Standalone && ex.several() {
+		active |= delayWhole
+	}
 	return active
 }
 
@@ -69,6 +73,8 @@ func (ex *Executor) delayed(c *call, cost int, active delays) (waits bool) {
 			waits = ex.pressure.awaitsSnapshot(c, cost)
 		case delayStage:
 			waits = c.spec.Flags&command.Write != 0 && ex.mustStage(c)
+		case delayWhole:
+			waits = ex.wholeReads.mustWait(c)
 		}
 		// A feature may activate a later one: timed work can start a load, for example.
 		active = ex.activeDelays(c, cost) &^ (first<<1 - 1)

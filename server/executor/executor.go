@@ -143,6 +143,7 @@ type Executor struct {
 	forward     forwarding
 	sentinel    sentinelPort
 	standalone  standalonePort
+	wholeReads  wholeReads
 	reads       followerReads
 }
 

@@ -261,6 +261,7 @@ func roomFor(c *call) error {
 // transaction fail. A refused EXEC ends the transaction and answers EXECABORT, also without MULTI.
 func (ex *Executor) reject(s *session.Session, spec *command.Spec, err error) {
 	s.Behind.Command = 0
+	s.Confirmation = 0
 	if ex.standalone.hides(s, err) {
 		return
 	}

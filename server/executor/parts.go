@@ -62,6 +62,7 @@ func (ex *Executor) makeParts() {
 		mayHaveWriters: true,
 	}
 	ex.standalone = standalonePort{host: h, node: node, tasks: &ex.tasks, ticks: &ex.ticks, splits: &ex.splits}
+	ex.wholeReads = wholeReads{node: node, tasks: &ex.tasks, port: &ex.standalone}
 	ex.reads = followerReads{node: node, tasks: &ex.tasks, awaited: map[int]bool{}, overdue: map[int]uint64{}}
 	ex.turns = pieceScheduler{sooner: o.Sooner}
 	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, timed: &ex.timed}

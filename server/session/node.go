@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -73,6 +74,9 @@ type Node struct {
 	// Relayed counts the clients of standalone-port that this node relays, or that wait for a leader.
 	// It needs no lock.
 	Relayed atomic.Int64
+	// CatchUp waits until the replicas here have all writes that were answered before. It is called
+	// without the lock, and is nil until the node is in a cluster.
+	CatchUp func(context.Context) error
 
 	users    users
 	guessers guessers

@@ -132,7 +132,8 @@ type Session struct {
 	// Behind has the number, as in Commands, of the last command that waited for timed work, and the
 	// server's uptime when that wait began.
 	Behind struct{ Command, SinceMS int64 }
-	// Confirmation is the number of the call of Sentinel.Confirm that the command waits for; 0: none.
+	// Confirmation is the number of the call of Sentinel.Confirm or Node.CatchUp that the command
+	// waits for; 0: none.
 	Confirmation uint64
 
 	// Owners: both the executor and the connection.

@@ -115,11 +115,11 @@ func TestStandalonePortWithShards(t *testing.T) {
 	for i, key := range keys {
 		other := atStandalone(t, trio.Nodes[i])
 		other.Want("+OK", "SET", key, "0")
+		c.Want(fmt.Sprint(":", i+1), "DBSIZE")
 		c.Want(`"0"`, "GET", key)
 		other.Do("SSUBSCRIBE", key)
 		c.Want(":1", "SPUBLISH", key, "m")
 	}
-	kit.Until(t, "DBSIZE covers all shards", func() bool { return c.Do("DBSIZE").String() == ":3" })
 	c.WantText("cannot run this on all shards", "FLUSHALL")
 	c.WantText("cannot run this on all shards", "REPLICAOF NO ONE")
 	c.WantText("CROSSSLOT", "MGET a b")

@@ -16,7 +16,7 @@ import (
 var differsWhenBalanced = regexp.MustCompile(`^(DEBUG RELOAD|SAVE|WAIT|EXEC)`)
 
 // ownClusterCommand matches the subcommands of CLUSTER that work at standalone-port.
-var ownClusterCommand = regexp.MustCompile(`^CLUSTER (STATUS|BACKUP|DRAIN|REBALANCE|SNAPSHOT|TRANSFER|SLOTRULES|SPLIT|STRAYS)`)
+var ownClusterCommand = regexp.MustCompile(`^CLUSTER (STATUS|BACKUP|DRAIN|REBALANCE|SNAPSHOT|TRANSFER|SLOTRULES|SPLIT|STRAYS|RECOVER)`)
 
 // TestTranscriptBalanced plays the transcripts of a single server through HAProxy, which spreads the
 // clients of each over the standalone ports of three nodes.

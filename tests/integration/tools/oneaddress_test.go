@@ -154,11 +154,6 @@ func (g *gateway) backups(shards int) {
 		g.run(0, "4 keys", "restore --match ? --replace --to @", backup)
 	}
 	single := kit.StartTCP(g.t, kit.PlainBinary)
-	if shards > 1 {
-		g.run(1, needsNodes, "import @ --scan --to", single.Addr)
-		single.Client().Want(":0", "DBSIZE")
-		return
-	}
 	g.run(0, "", "import @ --scan --to", single.Addr)
 	single.Client().Want(":4", append([]string{"EXISTS"}, spreadKeys...)...)
 }

@@ -96,7 +96,7 @@ func (s *Splitter) noteStandalone() {
 	s.say("with several shards, standalone-port differs from one Redis (docs/one-address.md#several-shards):")
 	s.say("  the keys of a command, transaction or script must share a slot, and there is only database 0")
 	s.say("  all its clients meet at one node, which forwards commands to the other leaders")
-	s.say("  SCAN, KEYS, DBSIZE and XQUEUES may lag, and fail unless that node has a replica of each shard")
+	s.say("  SCAN, KEYS, DBSIZE and XQUEUES fail unless that node has a replica of each shard")
 	s.say("  FLUSHALL and CLIENT TRACKING work fully only while that node leads all shards")
 }
 

@@ -57,7 +57,7 @@ func (x *Run) Do(ctx context.Context) error {
 		return err
 	}
 	defer to.Close()
-	if err := x.checkStandalone(to, false); err != nil {
+	if err := x.checkStandalone(to); err != nil {
 		return err
 	}
 	if x.Path != "" {
@@ -70,7 +70,7 @@ func (x *Run) Do(ctx context.Context) error {
 		return err
 	}
 	defer from.Close()
-	if err := x.checkStandalone(from, true); err != nil {
+	if err := x.checkStandalone(from); err != nil {
 		return err
 	}
 	switch {

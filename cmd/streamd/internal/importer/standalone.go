@@ -1,12 +1,10 @@
 package importer
 
-import (
-	"github.com/streamd/streamd/cmd/streamd/internal/connect"
-)
+import "github.com/streamd/streamd/cmd/streamd/internal/connect"
 
 // checkStandalone returns an error if p is reached through a standalone-port, and the run cannot be
 // completed there.
-func (x *Run) checkStandalone(p *Place, isSource bool) error {
+func (x *Run) checkStandalone(p *Place) error {
 	addr := p.Nodes[0].Addr
 	switch {
 	case !p.Standalone, x.Users, x.Path != "":
@@ -17,10 +15,8 @@ func (x *Run) checkStandalone(p *Place, isSource bool) error {
 		return connect.NeedsNodes(addr, "--switch")
 	case x.Follow && !x.Scan:
 		return connect.NeedsNodes(addr, "--follow")
-	case isSource && p.Shards > 1: // SCAN reads replicas there, which may lack the newest keys
-		return connect.NeedsNodes(addr, "a source with several shards")
 	}
-	// The run ends with a scan of the target, so find out now whether that covers all shards.
+	// The run scans both sides, so find out now whether that covers all shards.
 	if _, err := p.Nodes[0].Do("SCAN", "0", "COUNT", "1"); connect.ShardsElsewhere.In(err) {
 		return err
 	}
