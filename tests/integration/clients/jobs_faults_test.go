@@ -21,7 +21,7 @@ func failEachWrite(t *testing.T, fault kit.WriteFault) {
 	suite.Long(t, "the libraries pause after errors")
 	t.Parallel()
 	server := kit.StartTCP(t, kit.PlainBinary)
-	_, wait := withJobLibraries(t, []*kit.Process{server}, func(c *crew) {
+	_, wait := withJobLibraries(t, []string{server.Addr}, func(c *crew) {
 		c.jobs, c.proxies = 20, map[string]*kit.FaultProxy{} // two of twenty jobs fail at first, and one is delayed
 		for _, role := range []string{"add", "work", "schedule"} {
 			proxy := kit.StartFaultProxy(c.T, server, fault)

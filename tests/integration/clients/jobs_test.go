@@ -101,16 +101,15 @@ type crew struct {
 
 // withJobLibraries calls do with a crew of each library. All crews run at the same time, regardless
 // of -parallel, because they mostly wait. It returns when all programs are built. The test has to
-// call wait, which returns when all crews are done.
-func withJobLibraries(t *testing.T, nodes []*kit.Process, do func(c *crew)) (crews []*crew, wait func()) {
+// call wait, which returns when all crews are done. Only clients for clusters get more than the
+// first address.
+func withJobLibraries(t *testing.T, addrs []string, do func(c *crew)) (crews []*crew, wait func()) {
 	t.Helper()
 	var all, building sync.WaitGroup
 	for _, l := range jobLibraries {
-		addr := nodes[0].Addr
-		for _, p := range nodes[1:] {
-			if l.cluster {
-				addr += "," + p.Addr
-			}
+		addr := addrs[0]
+		if l.cluster {
+			addr = strings.Join(addrs, ",")
 		}
 		c := &crew{library: l, jobs: l.jobs, done: map[int]bool{}, acked: map[int]bool{}}
 		crews = append(crews, c)
@@ -277,14 +276,35 @@ func (c *crew) addAll() {
 func TestJobLibraries(t *testing.T) {
 	suite.Long(t, "the libraries wait up to a minute for a crashed worker")
 	t.Parallel()
-	_, wait := withJobLibraries(t, []*kit.Process{kit.StartTCP(t, kit.Binary)}, func(c *crew) {
-		c.sure = true
-		c.addAll()
-		if workers := c.finish(c.jobs/4, 0); workers == 1 && !c.library.forks {
-			c.Error("the first worker did not crash")
+	_, wait := withJobLibraries(t, []string{kit.StartTCP(t, kit.Binary).Addr}, (*crew).surviveCrash)
+	wait()
+}
+
+// TestBalancedJobLibraries is TestJobLibraries through a balancer. Only the suites wait for a
+// crashed worker.
+func TestBalancedJobLibraries(t *testing.T) {
+	suite.Long(t, "it starts programs in other languages")
+	t.Parallel()
+	_, wait := withJobLibraries(t, []string{startBalanced(t)}, func(c *crew) {
+		if suite.Suites() {
+			c.surviveCrash()
+			return
 		}
+		c.sure = true
+		c.jobs = 20
+		c.addAll()
+		c.finish(0, 0)
 	})
 	wait()
+}
+
+// surviveCrash adds and does all jobs. The first worker crashes after a quarter of them.
+func (c *crew) surviveCrash() {
+	c.sure = true
+	c.addAll()
+	if workers := c.finish(c.jobs/4, 0); workers == 1 && !c.library.forks {
+		c.Error("the first worker did not crash")
+	}
 }
 
 // TestBullMQ tests priorities, flows, schedulers and limits. Most of them use scripts that decode
@@ -301,10 +321,25 @@ func TestBullMQ(t *testing.T) {
 func TestJobLibrariesKills(t *testing.T) {
 	suite.VeryLong(t, "chance decides which command a kill meets")
 	t.Parallel()
+	trio := kit.StartTrio(t, kit.PlainBinary, "--cluster-forward", "yes")
+	nodes := trio.Nodes
+	killLeadersUnderJobs(t, trio, nodes[0], nodes[0].Addr, nodes[1].Addr, nodes[2].Addr)
+}
+
+// TestBalancedJobLibrariesKills: behind a balancer all libraries use their plain client, and any
+// node may die.
+func TestBalancedJobLibrariesKills(t *testing.T) {
+	suite.VeryLong(t, "chance decides which command a kill meets")
+	t.Parallel()
+	trio := kit.StartStandaloneTrio(t, kit.PlainBinary)
+	killLeadersUnderJobs(t, trio, nil, trio.Balance())
+}
+
+// killLeadersUnderJobs runs the libraries at addrs. It never kills spared, which may be nil.
+func killLeadersUnderJobs(t *testing.T, trio *kit.Trio, spared *kit.Process, addrs ...string) {
 	const jobs = 30 // number of jobs for each library between two kills
 	kills, every := cmp.Or(*kit.ClusterKills, 2), cmp.Or(*kit.KillEvery, 10*time.Second)
-	trio := kit.StartTrio(t, kit.PlainBinary, "--cluster-forward", "yes")
-	crews, wait := withJobLibraries(t, trio.Nodes, func(c *crew) {
+	crews, wait := withJobLibraries(t, addrs, func(c *crew) {
 		lost := 0
 		if c.library.popped || c.library.popsDue {
 			lost = kills
@@ -318,7 +353,9 @@ func TestJobLibrariesKills(t *testing.T) {
 		kit.Until(t, "jobs are done", func() bool {
 			return !slices.ContainsFunc(crews, func(c *crew) bool { return c.percent.Load() < int64(100*i+50)/int64(kills) })
 		})
-		trio.LeadElsewhere(trio.Nodes[0])
+		if spared != nil {
+			trio.LeadElsewhere(spared)
+		}
 		p := trio.Leader()
 		p.Kill()
 		p.Restart()

@@ -1,5 +1,6 @@
 // What BullMQ has beyond adding and doing jobs: bullmq.js HOST:PORT. Each of these is a script of its own that it sends to the server.
 const assert = require("node:assert/strict");
+const { once } = require("node:events");
 const { FlowProducer, Job, Queue, QueueEvents, Worker } = require("bullmq");
 
 const [host, port] = process.argv[2].split(":");
@@ -22,7 +23,20 @@ async function waiting(queue) {
   return late;
 }
 
+// BullMQ finds its workers by their names in CLIENT LIST. Each queue asks on its own connection.
+async function countWorkers() {
+  const workers = Array.from({ length: 6 }, () => new Worker("count", async () => {}, { connection }));
+  await Promise.all(workers.map((worker) => once(worker, "ready")));
+  for (let i = 0; i < 3; i++) {
+    const queue = new Queue("count", { connection });
+    assert.equal(await queue.getWorkersCount(), workers.length);
+    await queue.close();
+  }
+  await Promise.all(workers.map((worker) => worker.close()));
+}
+
 async function main() {
+  await countWorkers();
   const queue = new Queue("tour", { connection });
   const events = new QueueEvents("tour", { connection });
   await events.waitUntilReady();
