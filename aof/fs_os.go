@@ -192,7 +192,9 @@ func DiskSpace(dir string) (free, size int64, ok bool) {
 func available(disk *unix.Statfs_t) int64 {
 	free := int64(disk.Bavail)
 	if os.Geteuid() == 0 {
-		free = int64(disk.Bfree) // what is kept for root too
+		// Root may use the reserved blocks, but not those that ext4 keeps for itself: 2 % of the raw
+		// size, and at most 4,096.
+		free = max(free, int64(disk.Bfree)-min(int64(disk.Blocks)/40, 4096))
 	}
 	return free * int64(disk.Bsize)
 }

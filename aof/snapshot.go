@@ -104,6 +104,7 @@ func (l *Log) BeginSnapshot() (*SnapshotWriter, uint64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
+	f.logRoom = l.roomForGrowth()
 	l.snapshot = &SnapshotWriter{log: l, file: f}
 	return l.snapshot, info.Index, nil
 }
@@ -139,6 +140,7 @@ func (w *SnapshotWriter) end() {
 	if w.log.snapshot == w {
 		w.log.snapshot = nil
 	}
+	w.log.spare.retryAt = time.Time{} // space has been freed
 }
 
 // install gives the synced snapshot its name and drops the segments and snapshots that it replaces.

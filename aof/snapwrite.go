@@ -25,6 +25,8 @@ type SnapshotFile struct {
 	unsynced int64
 	err      error // sticky
 	done     bool
+
+	logRoom func() int64 // see roomForGrowth; nil unless a single server's log has the snapshot
 }
 
 // CreateSnapshot begins the file of a snapshot; info says of what, its Name and Size are filled in. Until Commit it has a temporary

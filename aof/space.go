@@ -60,10 +60,26 @@ func (s *Shared) HasRoom(bytes int64) bool {
 	return canGrow(last.file, last.tail+bytes)
 }
 
-// writeLeavingRoom writes at the end of the file. Only the snapshots of nodes have a term. They fail
-// before the disk is full, because a node ends if it cannot write its log or its vote.
+// roomForGrowth returns a function that says how much space a snapshot has to leave free: as much as
+// the log grows from now on, up to a segment. So without writes the snapshot may take all. The caller
+// holds mu.
+func (l *Log) roomForGrowth() func() int64 {
+	before, limit := l.size.Load(), l.segmentLimit()
+	return func() int64 { return min(l.size.Load()-before, limit) }
+}
+
+// writeLeavingRoom writes at the end of the file, but fails before the log does. Only the snapshots
+// of nodes have a term. They always leave room, because a node ends if it cannot write its log or its
+// vote.
 func (w *SnapshotFile) writeLeavingRoom(b []byte) error {
-	if w.info.Term > 0 && w.off > chunkSize && !canGrow(w.file, w.off+int64(len(b))+min(w.off/2, maxLogRoom)) {
+	var room int64
+	switch {
+	case w.info.Term > 0:
+		room = min(w.off/2, maxLogRoom)
+	case w.logRoom != nil:
+		room = w.logRoom()
+	}
+	if room > 0 && w.off > chunkSize && !canGrow(w.file, w.off+int64(len(b))+room) {
 		return syscall.ENOSPC
 	}
 	_, err := w.file.WriteAt(b, w.off)

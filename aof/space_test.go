@@ -223,3 +223,28 @@ func TestBeginAgain(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAbortedSnapshotGivesItsRoomToTheLogAtOnce(t *testing.T) {
+	fs := crashfs.New()
+	o := options(fs)
+	o.Now = func() time.Time { return time.Unix(1_700_000_000, 0) }
+	var s state
+	l, _, err := aof.Open(o, s.restore, s.apply)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fs.SetSpace(17 << 10)
+	appendOps(t, l, 1, 1)
+	w, _, err := l.BeginSnapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := 2; l.Ready() == nil; n++ {
+		appendOps(t, l, n, n)
+	}
+	fs.SetSpace(0) // as if the snapshot had been large
+	w.Abort()
+	if err := l.Ready(); err != nil {
+		t.Error(err)
+	}
+}
