@@ -10,6 +10,10 @@ import (
 // disk. It spares a sound follower a snapshot.
 const tightTrailBytes = 4 << 20
 
+// nextRequestBytes is the memory that a replica without state needs to go on storing entries. Larger
+// requests ask with MakeRoom.
+const nextRequestBytes = 1 << 20
+
 var errLogDropped = errors.New("the leader's disk has no room for the log that is written during the transfer")
 
 // diskTight reports whether the disk has no room for entries that only other nodes need.
@@ -18,12 +22,16 @@ func (s *bundledShard) diskTight() bool {
 	return b.Full() || b.Tight != nil && b.Tight()
 }
 
-// RoomFor returns an error if the log has no room for a leader's request. The follower then falls
-// behind, whereas a failed write would end it.
+// RoomFor returns an error if the log or the memory has no room for a leader's request. The follower
+// then falls behind, whereas a failed write would end it.
 func (f *throttledFollower) RoomFor(bytes int) error {
 	// Twice the size allows for the headers of the frames, and for another shard's request.
 	if f.shard.diskTight() && !f.shard.node.logs.HasRoom(2*int64(bytes)) {
 		return journal.ErrNoSpace
+	}
+	exhausted := f.shard.node.options.MemoryExhausted
+	if exhausted != nil && lacksMemory(f.Lack()) && exhausted(nextRequestBytes) {
+		return journal.ErrNoMemory // the freed state has not been collected yet
 	}
 	return nil
 }

@@ -307,7 +307,7 @@ func (s *frozenState) Persist(sink raft.SnapshotSink) error {
 	if _, err := sink.Write(at.Encode()); err != nil {
 		return err
 	}
-	return s.image.Write(throttled(sink, s.g.logs.Bytes, s.g.closing))
+	return s.image.Write(whileMemoryLasts{s.g, throttled(sink, s.g.logs.Bytes, s.g.closing)})
 }
 
 // Release implements raft.FSMSnapshot.

@@ -57,9 +57,10 @@ func newSlowTrio(t *testing.T, sync time.Duration) *trio {
 
 func (r *trio) open(i int) {
 	h := r.nodes[i]
+	host := smallHost{h, &r.full, func() { h.Group.Suspend(journal.ErrNoMemory) }}
 	g, err := group.Open(group.Options{
 		Node: raft.ServerID(r.trans[i].LocalAddr()), Logs: r.stores[i], Stable: r.stores[i].InmemStore, Snapshots: r.snaps[i],
-		Peers: plainTransport{r.trans[i], &r.stall}, Timing: group.DefaultTiming(), Host: smallHost{h, &r.full}, Settled: h.Wake,
+		Peers: plainTransport{r.trans[i], &r.stall}, Timing: group.DefaultTiming(), Host: host, Settled: h.Wake,
 		Fatal: func(err error) { r.t.Errorf("node %d: %v", i, err) },
 	})
 	if err != nil {

@@ -64,6 +64,21 @@ func (g *Group) Suspend(cause error) {
 	}
 }
 
+// whileMemoryLasts ends a snapshot once the replica lacks memory, because its image retains the state
+// that was to be freed.
+type whileMemoryLasts struct {
+	g  *Group
+	to io.Writer
+}
+
+// Write implements io.Writer.
+func (w whileMemoryLasts) Write(p []byte) (int, error) {
+	if lack := w.g.Lack(); lack != nil && errors.Is(lack, journal.ErrNoMemory) {
+		return 0, journal.ErrNoMemory
+	}
+	return w.to.Write(p)
+}
+
 // resume ends a Lack, because the state is complete again. The caller holds applied.mu.
 func (g *Group) resume() {
 	if g.lack.Swap(nil) != nil {

@@ -1,7 +1,9 @@
 package group_test
 
 import (
+	"io"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -12,7 +14,8 @@ import (
 // smallHost has no memory for a state while full is set.
 type smallHost struct {
 	journal.Host
-	full *atomic.Bool
+	full    *atomic.Bool
+	suspend func()
 }
 
 func (h smallHost) Restore(load func(journal.State) error) error {
@@ -20,6 +23,40 @@ func (h smallHost) Restore(load func(journal.State) error) error {
 		return &journal.LackError{Cause: journal.ErrNoMemory}
 	}
 	return h.Host.Restore(load)
+}
+
+// Freeze makes an image during whose snapshot the memory runs out, if full is set.
+func (h smallHost) Freeze(now func()) (journal.Image, error) {
+	image, err := h.Host.Freeze(now)
+	if err == nil && h.full.Load() {
+		image = exhaustingImage{image, h.suspend}
+	}
+	return image, err
+}
+
+type exhaustingImage struct {
+	journal.Image
+	suspend func()
+}
+
+func (i exhaustingImage) Write(w io.Writer) error {
+	i.suspend()
+	return i.Image.Write(w)
+}
+
+func TestLackOfMemoryEndsASnapshot(t *testing.T) {
+	nettest.Bubble(t, func(t *testing.T) {
+		r := newTrio(t)
+		defer r.close()
+		lead := r.leader()
+		r.nodes[lead].Put(t, "one")
+		r.same()
+		r.full.Store(true)
+		err := r.nodes[(lead+1)%3].Group.Snapshot()
+		if err == nil || !strings.Contains(err.Error(), journal.ErrNoMemory.Error()) {
+			t.Errorf("the snapshot went on: %v", err)
+		}
+	})
 }
 
 func TestReplicaWithoutMemoryStillCommits(t *testing.T) {
