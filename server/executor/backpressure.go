@@ -85,20 +85,27 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 	if !errors.Is(err, spill.ErrReserve) {
 		return err
 	}
-	refused := func(q session.Queued) bool { return b.reserveRefuses(q.Spec.(*command.Spec)) }
+	refused := func(q session.Queued) bool { return b.reserveRefuses(c, q.Spec.(*command.Spec)) }
 	acks := func(q session.Queued) bool { return q.Spec.(*command.Spec).Work == room.Acks }
 	exec := spec.Step == command.StepExec
 	// Only EXEC can tell whether a transaction acknowledges, so its commands are queued until then.
 	lends := c.s.Multi && spec == c.spec && room.Results.OnDisk(b.spill.Stage()) == room.Runs &&
 		(!exec || slices.ContainsFunc(c.s.Queue, acks))
-	if !lends && (b.reserveRefuses(spec) || exec && slices.ContainsFunc(c.s.Queue, refused)) {
+	if !lends && (b.reserveRefuses(c, spec) || exec && slices.ContainsFunc(c.s.Queue, refused)) {
 		return err
 	}
 	return b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
 }
 
-func (b *backPressure) reserveRefuses(spec *command.Spec) bool {
-	return spec.Work.OnDisk(max(b.spill.Stage(), room.Full)) == room.Stops
+// reserveRefuses reports whether the disk's reserve refuses a command of c. A script could go on to
+// add jobs, so its first write never counts as room.Records.
+func (b *backPressure) reserveRefuses(c *call, spec *command.Spec) bool {
+	const recordTypes = command.CatString | command.CatHash | command.CatSet | command.CatSortedSet
+	work := spec.Work
+	if work == room.Additions && spec.Cats&recordTypes != 0 && !c.s.Scripted && b.spill.LendsToRecords() {
+		work = room.Records
+	}
+	return work.OnDisk(max(b.spill.Stage(), room.Full)) == room.Stops
 }
 
 // takesLastRoom reports whether a write runs although the log of its shard refuses others.

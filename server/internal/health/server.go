@@ -74,7 +74,8 @@ func checkDisk(s *server, found report) {
 	}
 	switch {
 	case s.disk.Full:
-		found("less disk space than stream-disk-reserve is free", advice)
+		found("less disk space than stream-disk-reserve is free",
+			advice+". If workers of Celery or BullMQ get OOM, enlarge the disk and restart them")
 	case s.Disk != nil && room < min(s.env.DiskSizeBytes/10, ampleBytes):
 		found(fmt.Sprintf("%d MiB are left until %s", room>>20, limit), advice)
 	case s.disk.ExcessBytes > 0:
@@ -99,7 +100,7 @@ func checkMemory(s *server, found report) {
 	switch used, limit := s.Host.UsedMemory(), s.Host.MostMemory(); {
 	case s.refusedLately():
 		found("entries were refused for lack of memory in the last ten minutes", advice)
-	case s.nearlyFull() && limit < min(used, 1<<20) && limit != s.Settings.MaxMemory():
+	case s.nearlyFull() && (limit < min(used, 1<<20) || 2*limit < used) && limit != s.Settings.MaxMemory():
 		found("requests, replies or a snapshot leave the data next to no memory", "if that lasts, "+s.moreMemory())
 	case s.nearlyFull():
 		found(fmt.Sprintf("the data takes %d %% of its memory limit", 100*used/limit), advice)

@@ -10,6 +10,7 @@ const (
 	Additions              // commands that add data
 	Redrives               // dead letters go back to their groups
 	Results                // a worker replaces a message by its result
+	Records                // additions to other types than lists and streams, with which job libraries track jobs
 	Starts                 // a worker creates its group or its consumer
 	Moves                  // a worker moves elements to another list
 	Deliveries             // entries become pending
@@ -43,6 +44,7 @@ var rules = [...]struct{ memoryBounds, memoryStops, diskStops Stage }{
 	Additions:  {never, Full, Full},
 	Redrives:   {Full, never, Full},
 	Results:    {Full, never, Overfull},
+	Records:    {never, Full, Overfull},
 	Starts:     {Full, never, Critical},
 	Moves:      {never, Full, Critical},
 	Deliveries: {Critical, never, Critical},

@@ -89,6 +89,10 @@ func (s *Spiller) ExcessFinished() (bundled, resident int64) {
 // Stage returns the stage of this node's disk, or of those that a shard needs for its majority.
 func (s *Spiller) Stage() room.Stage { return s.reserve.stage }
 
+// LendsToRecords reports whether room.Records may use a part of the reserve. A single server has
+// none to spare, and with bundles the backlog is in streams.
+func (s *Spiller) LendsToRecords() bool { return s.options.Replicated && !s.reserve.bundled }
+
 // checkReserve compares the free disk space with the reserve.
 func (s *Spiller) checkReserve(hasBundles bool) {
 	files, known := s.measureFiles()

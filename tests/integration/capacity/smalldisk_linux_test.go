@@ -125,6 +125,9 @@ func fillAndDrain(t *testing.T, minMiB int, nodes ...*kit.Process) {
 	if !strings.Contains(err.Error(), "stream-disk-reserve") || added < minMiB || warned < 20 {
 		t.Fatal("want a finding, and then the reserve")
 	}
+	if len(nodes) > 1 {
+		nodes[0].Eventually(":1", "HSET", "unacked", "job", "text") // as Celery's workers do
+	}
 	for _, p := range nodes {
 		p.Restart()
 	}
@@ -239,4 +242,17 @@ func TestNodesStartOnNearlyFullDisks(t *testing.T) {
 	c = first.Client()
 	kit.Until(t, "additions work", func() bool { return addMiB(c) == nil })
 	trio.Same()
+}
+
+// A full ext4 reports free blocks that not even root can have.
+func TestFullExt4HasNoFreeSpace(t *testing.T) {
+	suite.VeryLong(t, "it fills file systems")
+	p := kit.StartStreamd(t, kit.Binary)
+	p.Kill()
+	moveToSmallDisk(p, 200<<20)
+	if err := os.WriteFile(p.GivenDir()+".other", make([]byte, 200<<20), 0o600); err == nil {
+		t.Fatal("the disk is not full")
+	}
+	free, _, _ := aof.DiskSpace(p.GivenDir())
+	kit.Equal(t, "free MiB", free>>20, 0)
 }
