@@ -4,7 +4,9 @@
 #   docker compose -f packaging/compose.yaml --profile single up -d --wait
 #   docker compose -f packaging/compose.yaml --profile cluster up -d --wait
 #
-# Clients find them at ports 6379, or 7001 to 7003; /metrics and /readyz at 9121, or 9001 to 9003 of this machine alone.
+# The single server has port 6379. The cluster is one Redis server at each of the ports 7101 to 7103,
+# and at cluster:6380 inside its network. Ports 7001 to 7003 lead to the nodes themselves.
+# /metrics and /readyz are at 9121, or 9001 to 9003, of this machine alone.
 name: streamd
 
 x-server: &server
@@ -25,7 +27,8 @@ x-node: &node
   <<: *settings
   STREAMD_CLUSTER_ENABLED: "yes"
   STREAMD_CLUSTER_PEERS: a=a:16379,b=b:16379,c=c:16379
-  # Clients without cluster support can use any node, and nobody has to reach the addresses inside.
+  STREAMD_STANDALONE_PORT: "6380"
+  # Port 6379 redirects no client to the addresses inside the network.
   STREAMD_CLUSTER_FORWARD: "yes"
   # Only these containers are in their network. Elsewhere give the nodes certificates: docs/cluster.md.
   STREAMD_CLUSTER_INSECURE_PEERS: "yes"
@@ -42,20 +45,23 @@ services:
     <<: *server
     profiles: [cluster]
     environment: {<<: *node, STREAMD_CLUSTER_NAME: a}
-    ports: ["7001:6379", "127.0.0.1:9001:9121"]
+    networks: {default: {aliases: [cluster]}}
+    ports: ["7101:6380", "7001:6379", "127.0.0.1:9001:9121"]
     # Compose would read "a:/data" as a path on a Windows drive.
     volumes: [{type: volume, source: a, target: /data}]
   b:
     <<: *server
     profiles: [cluster]
     environment: {<<: *node, STREAMD_CLUSTER_NAME: b}
-    ports: ["7002:6379", "127.0.0.1:9002:9121"]
+    networks: {default: {aliases: [cluster]}}
+    ports: ["7102:6380", "7002:6379", "127.0.0.1:9002:9121"]
     volumes: [{type: volume, source: b, target: /data}]
   c:
     <<: *server
     profiles: [cluster]
     environment: {<<: *node, STREAMD_CLUSTER_NAME: c}
-    ports: ["7003:6379", "127.0.0.1:9003:9121"]
+    networks: {default: {aliases: [cluster]}}
+    ports: ["7103:6380", "7003:6379", "127.0.0.1:9003:9121"]
     volumes: [{type: volume, source: c, target: /data}]
 
 volumes:

@@ -6,9 +6,11 @@
 #   kubectl create secret generic streamd-certs --from-file=certs
 #   kubectl apply -f packaging/kubernetes.yaml
 #
-# Clients connect to the service streamd, port 6379. Apply a change only while all pods are ready:
-# Kubernetes restarts the last pod even if the first one is down. docs/kubernetes.md has the command,
-# and shows how to change the number of nodes.
+# Clients connect to the service streamd at port 6380, where the cluster is one Redis server. Cluster
+# clients connect to port 6379.
+#
+# Apply a change only while all pods are ready: Kubernetes restarts the last pod even if the first
+# one is down. docs/kubernetes.md has the command, and shows how to change the number of nodes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -18,6 +20,7 @@ spec:
   selector: {app: streamd}
   ports:
     - {name: redis, port: 6379}
+    - {name: standalone, port: 6380, targetPort: standalone}
 ---
 # The nodes' own names, by which they find each other before they are ready.
 apiVersion: v1
@@ -91,6 +94,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - name: STREAMD_REQUIREPASS
               valueFrom: {secretKeyRef: {name: streamd, key: password}}
+            - {name: STREAMD_STANDALONE_PORT, value: "6380"}
             - {name: STREAMD_HTTP_PORT, value: "9121"}
             # Scrapers that follow the annotations above do not log in. "streams" shows them the names of streams and groups, too.
             - {name: STREAMD_METRICS_WITHOUT_LOGIN, value: totals}
@@ -108,6 +112,7 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: peers, containerPort: 16379}
             - {name: http, containerPort: 9121}
+            - {name: standalone, containerPort: 6380}
           readinessProbe:
             httpGet: {path: "/readyz?scope=node", port: http}
             periodSeconds: 2

@@ -43,6 +43,7 @@ func TestChartRefusesValues(t *testing.T) {
 		"backup.target=/backup":                "target",
 		"backup.target=s3://b/p":               "s3.credentialsSecret",
 		"tls.issuerRef.name=ca":                "tls.secret",
+		"settings.standalone-port=6379":        "which the chart uses",
 		"rollout.force=true":                   "force",
 		"affinity.antiAffinity.a=b":            "antiAffinity",
 		"fullnameOverride=My.Broker":           "fullnameOverride",
@@ -51,6 +52,30 @@ func TestChartRefusesValues(t *testing.T) {
 		out, err := helmTemplate(chart, "--set", values).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: %v, want an error with %q:\n%s", values, err, want, out)
+		}
+	}
+}
+
+// TestChartStandalonePort: the Service, the pod and the settings of both containers agree.
+func TestChartStandalonePort(t *testing.T) {
+	needsParser(t, "helm")
+	t.Parallel()
+	port := regexp.MustCompile(`standalone, port: (\d+)|(\d+)\s+name: standalone|STANDALONE_PORT\s+value: "([1-9]\d*)`)
+	for flag, want := range map[string]string{
+		"--set=settings=null":                                        "6380",
+		"--set=tls.secret=tls,settings.maxclients=6380":              "6380",
+		"--set-json=settings.standalone-port=7000":                   "7000",
+		"--set=settings.standalone-port=0":                           "",
+		"--set-json=settings.tls-port=6380":                          "",
+		"--set-string=settings.sentinel-port=6380":                   "",
+		"--set=settings.tls-port=6380,settings.standalone-port=7000": "7000",
+	} {
+		var got []string
+		for _, match := range port.FindAllStringSubmatch(render(t, chart, flag), -1) {
+			got = append(got, strings.Join(match[1:], ""))
+		}
+		if strings.Join(got, "") != strings.Repeat(want, 4) {
+			t.Errorf("%s: the ports are %q, want %q in four places", flag, got, want)
 		}
 	}
 }

@@ -46,6 +46,7 @@ func TestKubernetes(t *testing.T) {
 		{"first-chart", func(s *kubeScene) { upgradeRelease(s, release050) }},
 		{"broken-pod", upgradeBesideBrokenPod},
 		{"rollback", rollBackImageAndTLS},
+		{"one-address", useOneAddress},
 		{"scale", scaleWithHelm},
 		{"restore", restoreRelease},
 		{"kubectl-scale", scaleWithKubectl},
@@ -100,6 +101,7 @@ func applyManifests(s *kubeScene) {
 	s.awaitNodes(3)
 	s.run("kubectl delete pods --all")
 	s.awaitNodes(3)
+	s.awaitOneServer()
 	s.until(`address=$(kubectl get pod streamd-0 -o jsonpath='{.status.podIP}:{.metadata.annotations.prometheus\.io/port}')
 		curl -sS "$address/metrics" | grep -F 'streamd_findings{check="machines"} 1'`)
 

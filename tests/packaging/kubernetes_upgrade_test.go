@@ -39,6 +39,7 @@ func upgradeRelease(s *kubeScene, from suite.Release) {
 	s.awaitNodes(3)
 	s.mentions(identities, before)
 	s.mentions("redis CONFIG GET maxclients", "777")
+	s.awaitOneServer()
 	w.Check(s)
 }
 

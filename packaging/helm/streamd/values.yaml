@@ -77,7 +77,8 @@ monitoring:
   prometheusOperator: false
   labels: {}
 
-# Further settings of the server, such as {maxclients: 20000}.
+# Further settings of the server, such as {maxclients: 20000}. The Service follows
+# standalone-port, which is 6380 unless another setting has that port; 0 removes it.
 settings: {}
 
 serviceAccountName: ""

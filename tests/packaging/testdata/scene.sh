@@ -40,6 +40,9 @@ upgrade() { helm upgrade streamd packaging/helm/streamd --reuse-values "$@"; }
 # in_pod NUMBER ARGUMENT... runs streamd in a pod.
 in_pod() { kubectl exec "streamd-$1" -c streamd -- /streamd "${@:2}"; }
 
+# leader prints the pod that leads the first shard.
+leader() { in_pod 0 cluster status --json | jq -er '.shards[0].leader as $id | .nodes[] | select(.id == $id).name'; }
+
 password() { kubectl get secret streamd -o jsonpath='{.data.password}' | base64 -d; }
 
 # The manual's redis-cli finds the Service as it would in a pod.

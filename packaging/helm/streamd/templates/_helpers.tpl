@@ -44,9 +44,20 @@ securityContext:
 {secretKeyRef: {name: {{ quote .Values.passwordSecret }}, key: password}}
 {{- end }}
 
+{{/* The standalone port, or nothing. The default gives way to a listener of the user's settings. */}}
+{{- define "streamd.standalonePort" -}}
+{{- $settings := .Values.settings | default dict }}
+{{- $default := 6380 }}
+{{- range pick $settings "port" "tls-port" "http-port" "cluster-port" "sentinel-port" }}
+  {{- if eq (int .) $default }}{{ $default = 0 }}{{ end }}
+{{- end }}
+{{- dig "standalone-port" $default $settings | int | default "" }}
+{{- end }}
+
 {{/* The settings that follow from the values. None depends on replicas: scaling restarts no pod. */}}
 {{- define "streamd.settings" -}}
 {{- $name := include "streamd.name" . }}
+standalone-port: {{ include "streamd.standalonePort" . | quote }}
 http-port: 9121
 metrics-without-login: {{ .Values.monitoring.withoutLogin }}
 stream-memory: {{ quote .Values.streamMemory }}

@@ -46,6 +46,9 @@ spec:
         - {name: redis, containerPort: 6379}
         - {name: peers, containerPort: 16379}
         - {name: http, containerPort: 9121}
+        {{- with include "streamd.standalonePort" . }}
+        - {name: standalone, containerPort: {{ . }}}
+        {{- end }}
       readinessProbe:
         httpGet: {path: "/readyz?scope=node", port: http}
         periodSeconds: 2

@@ -15,6 +15,9 @@
 {{- if and (or .Values.restore.identitySecret .Values.restore.flags) (not .Values.restore.from) }}
 {{- fail "a restore needs restore.from" }}
 {{- end }}
+{{- if has (include "streamd.standalonePort" . | int) (list 6379 9121 16379) }}
+{{- fail "settings.standalone-port cannot be 6379, 9121 or 16379, which the chart uses" }}
+{{- end }}
 {{- range $label, $_ := include "streamd.labels" . | fromYaml }}
 {{- if hasKey ($.Values.podLabels | default dict) $label }}
 {{- fail (printf "podLabels cannot set %s, by which the chart finds its pods" $label) }}

@@ -7,6 +7,10 @@ spec:
   selector: {{ include "streamd.labels" . }}
   ports:
     - {name: redis, port: 6379}
+    {{- with include "streamd.standalonePort" . }}
+    # With a name as its target, the port skips the pods that a rollout has not given it yet.
+    - {name: standalone, port: {{ . }}, targetPort: standalone}
+    {{- end }}
 ---
 # The nodes' own names, by which they find each other before they are ready.
 apiVersion: v1

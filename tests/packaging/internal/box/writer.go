@@ -45,6 +45,7 @@ type Writer struct {
 type Report struct {
 	Answered, Failed int
 	LongestGap       time.Duration // between two answered writes
+	LastErrorReply   string        // empty if only connections have failed
 }
 
 // StartWriter starts a writer, and waits for its first answered writes.
@@ -127,6 +128,9 @@ func (w *Writer) write(value string) {
 	if err != nil {
 		w.lastErr = err
 		w.report.Failed++
+		if refusal := id.Err(); refusal != nil {
+			w.report.LastErrorReply = refusal.Error()
+		}
 		return
 	}
 	if w.report.Answered > 0 {
@@ -139,8 +143,8 @@ func (w *Writer) write(value string) {
 
 func (w *Writer) do(words ...string) (resp.Value, error) {
 	if w.conn == nil {
-		if err := w.connect(); err != nil {
-			return resp.Value{}, err
+		if reply, err := w.connect(); err != nil {
+			return reply, err
 		}
 	}
 	_ = w.conn.SetDeadline(time.Now().Add(5 * time.Second)) // if this fails, so does the next call
@@ -154,14 +158,15 @@ func (w *Writer) do(words ...string) (resp.Value, error) {
 	return reply, err
 }
 
-func (w *Writer) connect() error {
+// connect returns the reply to AUTH, if there is one.
+func (w *Writer) connect() (resp.Value, error) {
 	w.mu.Lock()
 	target := w.target
 	w.mu.Unlock()
 	w.numDial++
 	conn, err := w.box.Dial(target.Addresses[w.numDial%len(target.Addresses)])
 	if err != nil {
-		return err
+		return resp.Value{}, err
 	}
 	if target.TLS != nil {
 		conn = tls.Client(conn, target.TLS)
@@ -169,9 +174,9 @@ func (w *Writer) connect() error {
 	w.conn = conn
 	w.client = resp.NewClient(conn)
 	if target.Password != "" {
-		_, err = w.do("AUTH", target.Password)
+		return w.do("AUTH", target.Password)
 	}
-	return err
+	return resp.Value{}, nil
 }
 
 func (w *Writer) disconnect() {
