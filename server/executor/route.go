@@ -158,11 +158,6 @@ func (ex *Executor) place(t *session.Topology, s *session.Session, slot int, cro
 	return ex.node.Moved(s, slot, &t.Nodes[leader])
 }
 
-// hearsShardChannels reports whether this node serves the subscribers of a shard as a follower.
-func hearsShardChannels(t *session.Topology, at int) bool {
-	return t.Level >= session.ShardMessagesLevel && t.Holds(at) && !t.Shards[at].Lost
-}
-
 // elected tells that this node leads a shard that others are still said to lead. They send clients here already, who would go to and fro
 // until they give up.
 func (ex *Executor) elected(at int) bool {
@@ -216,20 +211,19 @@ func (ex *Executor) SetTopology(t *session.Topology) {
 	ex.sentinel.followMaster(t)
 	ex.standalone.followMaster(t)
 	ex.leaderFound(t)
-	if t == nil || before != nil && t.ServesLike(before) {
-		return
+	switch {
+	case t == nil:
+	case before == nil || !t.ServesLike(before):
+		ex.releaseClients(t, before)
+	case !sameContacts(t, before):
+		revokeShardChannels(ex, t, before)
 	}
-	ex.releaseClients(t, before)
 }
 
 // releaseClients ends the waits and the subscriptions to shard channels that belong elsewhere.
 func (ex *Executor) releaseClients(t, before *session.Topology) {
 	ex.release(t, before)
-	ex.node.PubSub.Revoke(func(channel []byte) bool {
-		at := t.ShardOf(machine.Slot(channel))
-		return at < 0 || t.Shards[at].Leader != t.Self && !hearsShardChannels(t, at) && !ex.splits.keepsClients(at)
-	})
-	ex.node.Tracking.Flush()
+	revokeShardChannels(ex, t, before)
 }
 
 // deposed tells that this node led a shard before and does not any more.
