@@ -29,9 +29,6 @@ const (
 	maxPlacing = 200
 )
 
-const errLeaderLacksTLS resp.Error = "ERR this encrypted connection cannot be relayed, " +
-	"because the leader has no tls-port: set it on all nodes"
-
 var (
 	errNoLeader  = errors.New("no leader is known")
 	errAbandoned = errors.New("the client has given up, or the server stops")
@@ -109,7 +106,9 @@ func (p *standalonePort) begin(c *conn, o origin) {
 		defer p.placing.end()
 		if err := p.place(c, o); err != nil {
 			p.giveUp(c, err)
+			return
 		}
+		p.node.RelayFailure.Store(nil)
 	})
 }
 
@@ -168,12 +167,9 @@ func (p *standalonePort) serveHere(c *conn, o *origin) error {
 
 func (p *standalonePort) relayTo(t *session.Topology, master int, c *conn, o origin) error {
 	n := &t.Nodes[master]
-	port, secure := n.PortForNodes(p.node.Settings)
-	if o.secure {
-		port, secure = n.TLSPort, true
-	}
-	if port == 0 {
-		return errLeaderLacksTLS
+	port, secure, err := n.RelayPort(p.node.Settings, o.secure)
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, leaderWait)
 	defer cancel()
@@ -201,8 +197,19 @@ func (p *standalonePort) relayTo(t *session.Topology, master int, c *conn, o ori
 		return err
 	}
 	tune(fd, p.node.Settings, socket.RemoteAddr().(*net.TCPAddr).IP.IsLoopback())
+	limitUnread(fd)
 	c.l.relay.add(&tunnel{client: tunnelEnd{fd: c.fd, tls: c.tls}, leader: tunnelEnd{fd: fd, tls: layer}, node: n.ID})
 	return nil
+}
+
+// limitUnread bounds the replies that wait in the socket from the leader while a client stalls. The
+// kernel would take megabytes for each, and charge them to the container. Only a long link needs
+// them for its speed.
+func limitUnread(fd int) {
+	const longLink, maxUnreadBytes = 10 * time.Millisecond, 192 << 10
+	if roundTrip(fd) < longLink {
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, maxUnreadBytes)
+	}
 }
 
 // awaitSuccessor returns when ctx ends, or when the master with this id has a successor. A frozen
@@ -262,7 +269,11 @@ func (p *standalonePort) giveUp(c *conn, err error) {
 	c.l.executor.Lock()
 	defer c.l.executor.Unlock()
 	p.node.Stats.ConnectionsRejected++
-	p.listener.tell(&p.toldFailure, fmt.Sprintf("standalone-port cannot relay a client: %.200s", err), c.remote)
+	reason := fmt.Sprintf("%.200s", err)
+	p.listener.tell(&p.toldFailure, "standalone-port cannot relay a client: "+reason, c.remote)
+	if refusal == "" && !errors.Is(err, errNoLeader) {
+		p.node.RelayFailure.Store(&session.RelayFailure{Reason: reason, AtMS: p.node.Host.NowMS()})
+	}
 }
 
 // hasEnded reports whether the other side of a socket has hung up, even behind unread input.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/settings"
 )
 
 // All clients of standalone-port meet at the master, which is the leader of the first shard.
@@ -18,6 +19,27 @@ func (t *Topology) StandaloneMaster() int {
 		return -1
 	}
 	return t.Master()
+}
+
+const errUnequalTLS resp.Error = "ERR this connection cannot be relayed, " +
+	"because only one of this node and the leader has a tls-port: set it on all nodes"
+
+// RelayPort is PortForNodes for a relayed client, whose connection may be encrypted.
+func (n *ClusterNode) RelayPort(st *settings.Settings, encrypted bool) (port int, secure bool, err error) {
+	port, secure = n.PortForNodes(st)
+	if encrypted {
+		port, secure = n.TLSPort, true
+	}
+	if port == 0 {
+		return 0, false, errUnequalTLS
+	}
+	return port, secure, nil
+}
+
+// RelayFailure says why a node could not connect to its leader.
+type RelayFailure struct {
+	Reason string
+	AtMS   int64
 }
 
 // maxRelaySilence is how long two nodes may be out of contact before the connections end that one

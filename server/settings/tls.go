@@ -66,7 +66,7 @@ func tlsRows() []Row {
 		{
 			Name: "tls-client-cert-file",
 			Kind: String,
-			Doc:  "Certificate to show to other nodes where `cluster-forward` connects to them; empty: `tls-cert-file`.",
+			Doc:  "Certificate to show to other nodes for `cluster-forward` and `standalone-port`; empty: `tls-cert-file`.",
 		},
 		{Name: "tls-client-key-file", Kind: String, Doc: "Private key of `tls-client-cert-file`."},
 		{Name: "tls-client-key-file-pass", Kind: String, Doc: "Password of `tls-client-key-file`, if it is encrypted."},

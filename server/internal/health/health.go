@@ -36,6 +36,7 @@ var checks = []check{
 	{name: "sizes", cluster: checkSizes},
 	{name: "releases", cluster: checkReleases},
 	{name: "ready", server: checkReady},
+	{name: "standalone", server: checkStandalone},
 	{name: "disk", server: checkDisk},
 	{name: "memory", server: checkMemory},
 	{name: "usage", server: checkUsage},

@@ -52,7 +52,7 @@ listen streamd
   balance roundrobin
   option tcp-check
   tcp-check send PING\r\n
-  tcp-check expect rstring PONG|NOAUTH
+  tcp-check expect rstring ^[-+]
   default-server inter 1s fall 2 rise 1 on-marked-down shutdown-sessions
 `
 
@@ -68,7 +68,7 @@ func (c *Trio) balance(check string) string {
 	addr, file := FreeAddr(t), filepath.Join(t.TempDir(), "haproxy.cfg")
 	text := fmt.Appendf(nil, balancerRules, addr)
 	for i, p := range c.Nodes {
-		text = fmt.Appendf(text, "  server %c %s %s port %s\n", 'a'+i, p.StandaloneAddr(), check, PortIn(p.Addr))
+		text = fmt.Appendf(text, "  server %c %s %s\n", 'a'+i, p.StandaloneAddr(), check)
 	}
 	Equal(t, "error", os.WriteFile(file, text, 0o600), nil)
 	cmd := exec.Command(suite.Tool(t, "haproxy"), "-db", "-n", "400", "-f", file)

@@ -1,0 +1,25 @@
+package health
+
+// relayFailureShownMS is how long a failed relay is a finding, unless a later one succeeds.
+const relayFailureShownMS = 60_000
+
+// checkStandalone finds the reasons why this node cannot relay its clients to the leader, or to a
+// later one.
+func checkStandalone(s *server, found report) {
+	t := s.Topology.Load()
+	if t == nil || s.Settings.StandalonePort() == 0 {
+		return
+	}
+	for i := range t.Nodes {
+		n := &t.Nodes[i]
+		if _, _, err := n.RelayPort(s.Settings, s.Settings.StandaloneTLS()); err != nil && i != t.Self && !t.Behind() {
+			found("standalone-port fails while node "+name(n)+" leads, because only one of the two has a tls-port",
+				"set `tls-port` on all nodes")
+		}
+	}
+	if f := s.RelayFailure.Load(); f != nil && s.now.UnixMilli()-f.AtMS < relayFailureShownMS {
+		found("standalone-port cannot relay its clients: "+f.Reason,
+			"let this node reach the leader's client port. With TLS it needs `tls-ca-cert-file`, and a certificate "+
+				"that is valid for clients (`tls-client-cert-file`); the leader's log says why a handshake failed")
+	}
+}
