@@ -3,7 +3,7 @@ package mutants
 // mutants are the mistakes. The first of each kind is tried in CI; what is long, with -all.
 func mutants() []mutant {
 	var list []mutant
-	for _, part := range [][]mutant{storage(), raftRules(), answers(), state(), budgets(), promises()} {
+	for _, part := range [][]mutant{storage(), raftRules(), answers(), state(), budgets(), relays(), promises()} {
 		list = append(list, part...)
 	}
 	return list

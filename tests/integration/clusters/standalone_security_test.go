@@ -44,7 +44,7 @@ func TestStandalonePortWithTLS(t *testing.T) {
 		t.Error(log)
 	}
 	alice.Want("+OK", "ACL", "SETUSER", "bob")
-	leader.InLog("audit.*" + regexp.QuoteMeta(alice.Conn.LocalAddr().String()))
+	leader.InLog(`"ACL SETUSER bob" user=alice addr=` + regexp.QuoteMeta(alice.Conn.LocalAddr().String()))
 	echoMuch(t, alice)
 	leader.StopCleanly()
 	alice.WantHangUp()
