@@ -1,14 +1,13 @@
 package clusters
 
 import (
-	"context"
 	"net"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
-	"github.com/streamd/streamd/internal/slowlink"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -19,10 +18,15 @@ func TestStandalonePortWithTLS(t *testing.T) {
 	certs := kit.NewCertificates(t, "alice", "node")
 	// The nodes announce this as their port without TLS.
 	plain := kit.Must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
-	t.Cleanup(slowlink.Start(plain, func(context.Context, net.Addr) (slowlink.Route, error) {
-		t.Error("a node relays in plain text")
-		return slowlink.Route{}, net.ErrClosed
-	}).Close)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer func() { _ = plain.Close() }()
+	watching.Go(func() {
+		if conn, err := plain.Accept(); err == nil {
+			t.Error("a node relays in plain text")
+			_ = conn.Close()
+		}
+	})
 	trio := kit.StartEach(t, kit.Binary, func() []string {
 		return slices.Concat(certs.Flags(kit.FreePort(t)), kit.PatientNodes(), []string{
 			"--standalone-port", kit.FreePort(t), "--cluster-announce-port", kit.PortIn(plain.Addr().String()),
