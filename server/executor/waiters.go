@@ -250,14 +250,14 @@ func (ex *Executor) answerWaiter(w *waiter) bool {
 	}
 	s.W.Start()
 	var res machine.Result
-	switch {
+	switch refusal := refusesWaiter(w); {
 	case !w.op.Kind.Writes():
 		res = ex.query(sh, w.op, s, &s.W)
 		if ex.node.Tracking.Wants(s) {
 			ex.node.Tracking.Remember(s, w.op.Args)
 		}
-	case sh.Writable() != nil && (!s.Standalone || !sh.Overloaded()): // its next command will wait instead
-		s.W.Error(sh.Writable())
+	case refusal != nil:
+		s.W.Error(refusal)
 	default:
 		if err := ex.pressure.roomToServe(w); err != nil {
 			s.W.Error(err)
@@ -380,4 +380,17 @@ func (ex *Executor) endWait(s *session.Session) (undone bool) {
 	}
 	ex.tasks.end(s)
 	return undone
+}
+
+// refusesWaiter returns the error for a blocked write that its shard cannot take now. Back pressure
+// spares a client of standalone-port, whose next command waits instead.
+func refusesWaiter(w *waiter) error {
+	if !w.op.Kind.Writes() {
+		return nil
+	}
+	err := w.shard.Writable()
+	if err == shard.ErrOverloaded && w.s.Standalone && w.shard.Leads() {
+		return nil
+	}
+	return err
 }
