@@ -53,9 +53,11 @@
 //
 // For as long as the node runs: Net.Serve, Node.exchangeAll, Node.watchLeaders, monitor.run,
 // splitDriver.run, and memberReconciler.run for each group. Node.arrive ends when the cluster
-// has heard of the start. For a while there are leaderBalancer.move, Node.raiseLevel's, Node.acquaint's and Node.tidy's, one of each at most; Node.tellNode, one for each
-// node that messages wait for; Node.freshenFrom, one for each leader that is asked; leaderBalancer.handOver's at the end; and one for each question to another
-// node. All end at Node.Close, or with the first fatal error.
+// has heard of the start. For a while there are leaderBalancer.move, Node.raiseLevel's,
+// Node.acquaint's and Node.tidy's, one of each at most; Node.tellNode, one for each node that
+// messages wait for; Node.freshenFrom, one for each leader that is asked; leaderBalancer.handOver's
+// at the end; and one for each question to another node. All end at Node.Close, or with the first
+// fatal error.
 //
 // The monitor runs at most one probe of the disk and one of the network, and a goroutine for each
 // attempt to resign.
