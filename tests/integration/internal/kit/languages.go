@@ -1,9 +1,11 @@
 package kit
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -45,6 +47,18 @@ func NeedPythonLibrary(t testing.TB) {
 	if probePython() != nil {
 		Missing(t, "Python 3.11 with python3-redis 4.3 is not installed")
 	}
+}
+
+// NeedAppsPython returns the interpreter in APPS_PYTHON, which must have these modules: Django,
+// FastAPI and the like are too heavy for CI.
+func NeedAppsPython(t testing.TB, modules ...string) string {
+	t.Helper()
+	python := cmp.Or(os.Getenv("APPS_PYTHON"), "python3")
+	imports := "import " + strings.Join(append([]string{"redis"}, modules...), ", ")
+	if err := exec.Command(python, "-c", imports).Run(); err != nil {
+		Missing(t, "APPS_PYTHON names no interpreter that can "+imports)
+	}
+	return python
 }
 
 // LibraryEnv lets programs import the libraries.
