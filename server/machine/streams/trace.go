@@ -1,6 +1,8 @@
 package streams
 
 import (
+	"maps"
+
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/internal/field"
 	"github.com/streamd/streamd/internal/policy"
@@ -214,6 +216,11 @@ type traceWriter struct {
 
 	told    map[[2]string]bool // events and their groups that the history has
 	removed bool               // the history says how the entry was removed
+	revived bool               // after the removal, an event suggests that the entry will be delivered
+	whole   bool               // the history has all events since the entry was added
+
+	// finished has the groups that have events, and whether the last one ended the group's work.
+	finished map[string]bool
 }
 
 // events writes the recorded events of the entry id.
@@ -222,18 +229,29 @@ func (t *traceWriter) events(id stream.ID, search *eventSearch) {
 		return
 	}
 	t.told, t.removed = map[[2]string]bool{{traceAdded}: true}, search.removed
+	t.whole = search.events[0].Event == stream.Added && len(search.events) < maxEvents
+	t.finished = map[string]bool{}
 	if search.events[0].Event != stream.Added {
 		t.write(timeOf(id), traceAdded, "", "", 0)
 	}
+	gone := false
 	for i := range search.events {
 		r := &search.events[i]
 		t.write(r.MS, eventWords[r.Event], string(r.Group), string(r.Consumer), r.Deliveries)
 		t.told[[2]string{eventWords[r.Event], string(r.Group)}] = true
-		if r.Event == stream.Claimed {
+		switch r.Event {
+		case stream.Added:
+		case stream.Delivered, stream.Claimed:
 			t.told[[2]string{traceDelivered, string(r.Group)}] = true
-		}
-		if r.Event == stream.Buried || r.Event == stream.Filtered {
-			t.told[[2]string{traceAcked, string(r.Group)}] = true
+			t.finished[string(r.Group)] = false
+		case stream.TimedOut, stream.Nacked, stream.Redriven:
+			t.finished[string(r.Group)] = false
+			t.revived = gone
+		case stream.Acked, stream.Filtered, stream.Buried:
+			t.finished[string(r.Group)] = true
+		default: // the entry has expired or is gone, so a row must say which consumers still hold it
+			gone = gone || r.Event != stream.Expired
+			maps.DeleteFunc(t.told, func(row [2]string, _ bool) bool { return row[0] == traceDelivered })
 		}
 	}
 }
@@ -336,6 +354,8 @@ func (t *traceWriter) entry(m *machine.Machine, op *machine.Op, o *machine.Objec
 		}
 	case s.IsDelayed(id):
 		t.row(int64(id.MS), traceDelayed, "", "", 0)
+	case t.revived:
+		t.write(0, traceRemoved, "", "", 0)
 	case len(search.found) > 0, t.removed: // the other rows say enough
 	case search.cut && s.Fate(id) != stream.Never:
 		t.row(0, traceUnclear, "", "", 0)
@@ -371,7 +391,9 @@ func (t *traceWriter) group(m *machine.Machine, o *machine.Object, g *groups.Gro
 	name := string(g.Name())
 	p, pending := g.Get(id)
 	owner := string(ownerName(p))
+	finished, recorded := t.finished[name]
 	switch {
+	case !o.Stream.Has(id) && (!pending || !isHeld(&p)): // no retry will deliver it
 	case pending && p.Stuck != 0:
 		t.row(p.SinceMS, traceStuck, name, owner, p.Count)
 	case pending && p.Retry:
@@ -382,25 +404,33 @@ func (t *traceWriter) group(m *machine.Machine, o *machine.Object, g *groups.Gro
 		t.row(0, traceRetry, name, "", p.Count) // at once
 	case pending:
 		t.row(0, traceNack, name, "", p.Count)
-	case !o.Stream.Has(id), o.Stream.IsExpired(id), search.has(g.Name()):
+	case o.Stream.IsExpired(id):
 	case g.Unread(id):
 		t.row(0, traceUnread, name, "", 0)
-	case t.told[[2]string{traceAcked, name}]:
-	case g.PassesOver(id), !g.Start().Less(id), !g.Began().Less(id), neverRead(g):
+	case finished, search.has(g.Name()):
+	case g.PassesOver(id), !g.Start().Less(id), !g.Began().Less(id):
 		t.row(0, traceSkipped, name, "", 0)
+	case recorded: // the entry was dropped with its consumer, or redriven under a new id
+		t.row(0, traceUnclear, name, "", 0)
 	case unwanted(m, o, g, id):
 		t.row(0, traceFiltered, name, "", 0)
-	case search.cut && g.Counted().DeadLetters > 0:
+	case t.whole: // XGROUP SETID has moved the group past the entry
+		t.row(0, traceSkipped, name, "", 0)
+	case search.cut && g.Counted().DeadLetters > 0, mayNotHaveRead(o.Stream, g):
 		t.row(0, traceUnclear, name, "", 0)
 	default:
 		t.row(0, traceAcked, name, "", 0)
 	}
 }
 
-// neverRead reports whether no consumer has read from g yet. In that case, all entries up to g's
-// last id were skipped, not delivered.
-func neverRead(g *groups.Group) bool {
-	read := g.EntriesRead() >= 0 || g.Flow() != nil || g.NumPending() > 0
+// mayNotHaveRead reports whether a command has set the last id of g, and nothing shows that a
+// consumer has ever read. The command was XGROUP SETID, or an XGROUP CREATE that recorded no start.
+// The group may have skipped its entries, or consumers that are deleted by now have finished them.
+func mayNotHaveRead(s *stream.Stream, g *groups.Group) bool {
+	// Reads leave entries-read unknown too, after a deletion or a start behind entries. But a read of
+	// the newest entry always sets it.
+	uncounted := (!s.MaxDeletedID().IsZero() || !g.Start().IsZero()) && g.LastID().Less(s.LastID())
+	read := g.EntriesRead() >= 0 || uncounted || g.Flow() != nil || g.NumPending() > 0
 	g.Ascend(func(c *groups.Consumer) bool {
 		read = read || c.ActiveMS > 0
 		return !read
