@@ -1,4 +1,4 @@
-"""TestLibraries in tests/integration starts the servers, and runs this file."""
+"""The calls of a queue, and the worker."""
 
 import asyncio
 import logging
@@ -304,7 +304,3 @@ class Working(Case):
 
         asyncio.run(asyncio.wait_for(main(), PATIENCE))
         self.assertEqual(self.attempts(), [1] * 200)
-
-
-if __name__ == "__main__":
-    unittest.main()

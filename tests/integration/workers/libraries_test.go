@@ -20,7 +20,8 @@ var newPython = cmp.Or(os.Getenv("NEW_PYTHON"), kit.DebianPython)
 func TestLibraries(t *testing.T) {
 	suite.Long(t, "it compiles TypeScript")
 	t.Parallel()
-	const python, node = "../../../clients/python/tests/test_streamd.py", "../../../clients/node/test/streamd.test.js"
+	const node = "../../../clients/node/test/streamd.test.js"
+	const python = "../../../clients/python/tests/main.py"
 	certs := kit.NewCertificates(t)
 	var runs sync.WaitGroup // they mostly wait
 	for _, c := range []struct {

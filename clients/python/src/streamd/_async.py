@@ -1,22 +1,27 @@
 """The queue for asyncio. Requests run in threads, so that a blocked loop delays no heartbeat."""
 
 import asyncio
+import contextvars
 import functools
+import math
 import os
 import threading
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack
+from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack, cast
 
 import redis
 
+from ._call import RETRY_SECONDS, Caller, caller, seconds_of
 from ._message import Handler
+from ._middleware import AddMiddleware
 from ._options import Settings, WorkOptions
 from ._producers import producers_of
-from ._queue import RETRY_SECONDS, Queue, caller_left
+from ._queue import Queue
 from ._server import Client
 from ._signals import stop_on_signals
+from ._values import Duration
 from ._worker import Worker
 
 P = ParamSpec("P")
@@ -35,17 +40,25 @@ def _awaitable(
     @functools.wraps(method)
     async def call(self: "AsyncQueue", /, *args: P.args, **kwargs: P.kwargs) -> T:
         left = threading.Event()
-        deadline = time.monotonic() + RETRY_SECONDS
+        timeout = seconds_of(cast(Duration | None, kwargs.get("timeout")), self._queue._timeout)
 
-        def run() -> T:
-            if time.monotonic() > deadline:
+        def run(began_at: float) -> T:
+            if timeout == math.inf and time.monotonic() > began_at + RETRY_SECONDS:
                 raise redis.TimeoutError(f"nothing was sent: earlier calls took more than {RETRY_SECONDS} seconds")
-            caller_left.set(left.is_set)
+            caller.set(Caller(left.is_set, began_at))
             return method(self._queue, *args, **kwargs)
 
+        context = contextvars.copy_context()  # middleware sees the caller's trace
+        running = _threads(os.getpid()).submit(context.run, run, time.monotonic())
+        result = asyncio.wrap_future(running)
         try:
-            return await asyncio.wrap_future(_threads(os.getpid()).submit(run))
+            if timeout < math.inf:
+                await asyncio.wait([result], timeout=timeout)
+                if running.cancel():  # no thread was free; a call whose time is over fails without I/O
+                    return context.run(run, -math.inf)
+            return await result
         finally:
+            result.cancel()
             left.set()
 
     return call
@@ -54,15 +67,23 @@ def _awaitable(
 class AsyncQueue:
     """Has the methods of Queue as coroutines. An `async def` handler runs on the caller's loop."""
 
-    def __init__(self, client: Client, stream: str) -> None:
+    def __init__(
+        self,
+        client: Client,
+        stream: str,
+        *,
+        timeout: Duration | None = None,
+        add_middleware: Sequence[AddMiddleware] = (),
+    ) -> None:
         self.stream = stream
-        self._queue = Queue(client, stream)
+        self._queue = Queue(client, stream, timeout=timeout, add_middleware=add_middleware)
         self._server = producers_of(client).server
 
     add = _awaitable(Queue.add)
     add_json = _awaitable(Queue.add_json)
     add_many = _awaitable(Queue.add_many)
     cancel = _awaitable(Queue.cancel)
+    status = _awaitable(Queue.status)
     schedule = _awaitable(Queue.schedule)
     unschedule = _awaitable(Queue.unschedule)
 

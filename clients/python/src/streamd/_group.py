@@ -23,6 +23,7 @@ class Group:
         self.stream = stream
         self.where = stream, settings.group
         self.lease = math.inf  # seconds for which a delivery lasts without a heartbeat
+        self.max_attempts = 0  # MAXDELIVER; 0: no limit
         self._settings = settings
         self._options: dict[str, str] = {}
         self._keeper = Keeper(stream, settings.keep, self.log) if settings.keep else None
@@ -65,6 +66,7 @@ class Group:
     def update(self, reply: list[Any]) -> None:
         """Takes the reply of XGROUP CFGGET."""
         self._options = pairs(reply)
+        self.max_attempts = int(self._options.get("MAXDELIVER", 0))
         self.lease = min(parse_ms(self._options.get(name, "0")) or math.inf for name in ("VISIBILITY", "SINGLE")) / 1000
 
     def visibility_ms(self) -> int:

@@ -19,6 +19,8 @@ def send_heartbeats(state: State, link: Link) -> None:
         sent_at = time.monotonic()
         # The deadline leaves time for another try. It grows, so that a slow network still works.
         error = _beat(state, link, min(max(quarter, 0.5) * 2 ** min(failures, 4), SILENCE))
+        if not error:
+            state.answered_at = time.monotonic()
         if error or failures:
             state.observe(error, failures)
         failures = failures + 1 if error else 0

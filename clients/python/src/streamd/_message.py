@@ -1,16 +1,17 @@
 """The types that a handler uses."""
 
-import json
 import math
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any, TypeVar, overload
+from typing import Any, Literal, TypeVar, overload
 
-from ._json import convert
+from ._json import Validator, read
 from ._values import Duration, Fields, entry_words, milliseconds, nonempty
 
 T = TypeVar("T")
+
+Outcome = Literal["done", "failed", "postponed", "dead"]
 
 
 class Permanent(Exception):
@@ -25,6 +26,33 @@ class Later(Exception):
         self.delay_ms = milliseconds("Later", delay, -math.inf)
 
 
+def decisive(error: BaseException) -> BaseException:
+    """Returns the exception of a group that decides the outcome: a Permanent, a failure, or the longest Later."""
+    leaves = list(_leaves(error))
+    failures = [leaf for leaf in leaves if not isinstance(leaf, Later)]
+    if failures:
+        return next((leaf for leaf in failures if isinstance(leaf, Permanent)), failures[0])
+    return max((leaf for leaf in leaves if isinstance(leaf, Later)), key=lambda later: later.delay_ms)
+
+
+def _leaves(error: BaseException) -> Iterator[BaseException]:
+    if isinstance(error, BaseExceptionGroup):
+        for member in error.exceptions:
+            yield from _leaves(member)
+    else:
+        yield error
+
+
+def payload(fields: Mapping[str, str], kind: Any) -> Any:
+    """Returns the JSON payload of a message. Raises Permanent if it does not fit."""
+    if "data" not in fields:
+        raise Permanent("the field data is missing")
+    try:
+        return read(fields["data"], kind)
+    except (ValueError, OverflowError, RecursionError) as error:
+        raise Permanent(f"the field data is not the expected JSON: {error}") from None
+
+
 @dataclass
 class Message:
     """One delivery of an entry of a stream."""
@@ -35,7 +63,15 @@ class Message:
     attempt: int = 1
     cancelled: threading.Event = field(default_factory=threading.Event, repr=False, compare=False)
     """Is set if the delivery is lost, or `timeout` or `stop_timeout` is over. Raise an exception then."""
+    last_attempt: bool = field(default=False, repr=False, compare=False)
+    """A failure of this attempt makes a dead letter."""
     _result: tuple[str, list[bytes]] | None = field(default=None, init=False, repr=False)
+    _recalled: bool = field(default=False, init=False, repr=False, compare=False)  # by a stop or a loss
+
+    @property
+    def name(self) -> str:
+        """The name of the job, or "" if the message has none."""
+        return self.fields.get("job", "")
 
     def raw(self, name: str) -> bytes:
         """Returns the exact bytes of a field."""
@@ -44,15 +80,19 @@ class Message:
     @overload
     def json(self) -> Any: ...
     @overload
-    def json(self, kind: type[T]) -> T: ...
+    def json(self, kind: type[T] | Validator[T]) -> T: ...
     def json(self, kind: Any = Any) -> Any:
         """Returns the JSON payload, for example as a dataclass. Raises Permanent if it does not fit."""
-        if "data" not in self.fields:
-            raise Permanent("the field data is missing")
-        try:
-            return convert(json.loads(self.fields["data"]), kind, "data")
-        except (ValueError, OverflowError, RecursionError) as error:
-            raise Permanent(f"the field data is not the expected JSON: {error}") from None
+        return payload(self.fields, kind)
+
+    def outcome(self, error: BaseException | None = None) -> Outcome:
+        """Says what the worker does with the message if its handler raises this exception, or none."""
+        if error is None:
+            return "done"
+        error = decisive(error)
+        if self._recalled or isinstance(error, Later):
+            return "postponed"
+        return "dead" if self.last_attempt or isinstance(error, Permanent) else "failed"
 
     def set_result(self, stream: str, fields: Fields) -> None:
         """Names a message that the server adds exactly once, as it acknowledges this one.
@@ -63,7 +103,7 @@ class Message:
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Lets multiprocessing copy a message, although an Event cannot be pickled."""
-        return Message, (self.stream, self.id, self.fields, self.attempt)
+        return Message, (self.stream, self.id, self.fields, self.attempt), {"last_attempt": self.last_attempt}
 
 
 Handler = Callable[[Message], object]

@@ -5,6 +5,8 @@ import math
 from collections.abc import Sequence
 from typing import Literal, TypedDict, Unpack
 
+from ._middleware import Middleware, checked
+from ._probe import Probe
 from ._values import Duration, milliseconds, nonempty, whole
 
 
@@ -36,6 +38,10 @@ class WorkOptions(TypedDict, total=False):
     """Ends the worker once the group has neither unread nor pending messages."""
     logger: logging.Logger
     """The default is the logger named "streamd"."""
+    middleware: Sequence[Middleware]
+    """Each runs around the handler, in its thread or task. The first is the outermost."""
+    probe: Probe
+    """The worker reports its health there."""
 
 
 class Settings:
@@ -57,6 +63,10 @@ class Settings:
         self.cancel_when_cut_off = options.get("cancel_when_cut_off", False)
         self.until_empty = options.get("until_empty", False)
         self.logger = options.get("logger") or logging.getLogger("streamd")
+        self.middleware = checked("middleware", options.get("middleware", ()))
+        self.probe = options.get("probe")
+        if not isinstance(self.probe, Probe | None):
+            raise TypeError(f"probe takes a Probe(), not {self.probe!r}")
 
         keep = options.get("keep")
         self.keep: str | None = None

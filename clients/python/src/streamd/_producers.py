@@ -4,7 +4,7 @@ import itertools
 import os
 import secrets
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from ._link import Link
@@ -16,8 +16,8 @@ _MAX_IDLE = 64
 class Producer:
     """A stream remembers only the last tokens of each producer, so running calls share none."""
 
-    def __init__(self, server: Server) -> None:
-        self.link = Link(server)
+    def __init__(self, link: Link) -> None:
+        self.link = link
         self.name = secrets.token_urlsafe(16)
         self.tokens = itertools.count()
         self.pid = os.getpid()
@@ -26,8 +26,9 @@ class Producer:
 class Producers:
     """Reuses producers for all queues of a client, because each takes memory on the server."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: Server, new_link: Callable[[Server], Link] = Link) -> None:
         self.server = server
+        self._new_link = new_link
         self._idle: list[Producer] = []
 
     @contextmanager
@@ -46,16 +47,16 @@ class Producers:
             try:
                 producer = self._idle.pop()
             except IndexError:
-                return Producer(self.server)
+                return Producer(self._new_link(self.server))
             if producer.pid == os.getpid():  # else the server would take a child's adds for repeats
                 return producer
 
 
-_by_client: weakref.WeakKeyDictionary[object, Producers] = weakref.WeakKeyDictionary()
+by_client: weakref.WeakKeyDictionary[object, Producers] = weakref.WeakKeyDictionary()
 
 
 def producers_of(client: Client) -> Producers:
     if not isinstance(client, Client):
         raise TypeError(f"a queue takes a client of redis-py, such as redis.Redis(), not {type(client).__name__}")
     owner = getattr(client, "connection_pool", client)  # a program may make a client for each request
-    return _by_client.get(owner) or _by_client.setdefault(owner, Producers(server_of(client)))
+    return by_client.get(owner) or by_client.setdefault(owner, Producers(server_of(client)))

@@ -1,31 +1,28 @@
 """The queue, with calls that block."""
 
+import functools
 import math
-import time
-from collections.abc import Callable, Iterable, Iterator
-from contextvars import ContextVar
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from typing import Any, TypedDict, Unpack
 
 import redis
 
+from ._call import Call, seconds_of
 from ._cancel import CANCEL_SCRIPT
 from ._json import json_fields
-from ._link import Retrier
 from ._message import Handler
+from ._middleware import AddMiddleware, around_adding, checked
 from ._options import Settings, WorkOptions
-from ._producers import Producer, producers_of
+from ._producers import producers_of
 from ._server import Client
 from ._signals import stop_on_signals
+from ._status import Status, status_of
 from ._values import Command, Duration, Fields, entry_words, milliseconds, nonempty
 from ._worker import Worker
 
-RETRY_SECONDS = 30  # well below the default IDMP-DURATION, after which a retry would add a duplicate
 _BATCH = 100  # the default IDMP-MAXSIZE
 _BATCH_BYTES = 1 << 20
-
-# AsyncQueue sets this function, which reports whether the calling task was cancelled.
-caller_left: ContextVar[Callable[[], bool]] = ContextVar("caller_left", default=lambda: False)
 
 
 class AddOptions(TypedDict, total=False):
@@ -39,58 +36,106 @@ class AddOptions(TypedDict, total=False):
     """A name and a delay. The message replaces a waiting one of that name."""
     idempotency_key: str | None
     """All calls with this key add one message, within the stream's IDMP-DURATION."""
+    timeout: Duration | None
+    """The call ends after so long, with UnavailableError. The default is the timeout of the queue."""
+
+
+class ScheduleOptions(TypedDict, total=False):
+    """The options of Queue.schedule."""
+
+    every: Duration | None
+    cron: str | None
+    tz: str | None
+    no_overlap: bool
+    timeout: Duration | None
 
 
 class AddManyError(redis.RedisError):
     """Some messages were not confirmed. `ids` has "" for these, and the ids of the others."""
 
     ids: list[str]
+    may_exist = True
+    """Is False if none of the unconfirmed messages was added."""
 
 
 class Queue:
     """A stream on the server, Sentinel master or cluster of a client. Threads may share a queue.
 
     While the server is unavailable, calls retry for 30 seconds, and then raise redis-py's error.
+    With a `timeout`, of the queue or of a call, they raise UnavailableError after so long at most.
     """
 
-    def __init__(self, client: Client, stream: str) -> None:
+    def __init__(
+        self,
+        client: Client,
+        stream: str,
+        *,
+        timeout: Duration | None = None,
+        add_middleware: Sequence[AddMiddleware] = (),
+    ) -> None:
         self.stream = nonempty("stream", stream)
         self._producers = producers_of(client)
+        self._timeout = seconds_of(timeout, math.inf)
+        self._middleware = checked("add_middleware", add_middleware)
 
     def add(self, fields: Fields, **options: Unpack[AddOptions]) -> str:
         """Adds a message once, and returns its id. If the call gives up, the message may exist."""
-        words = _add_options(**options) + entry_words(fields)
+        call = self._begin(options.get("timeout"))
+        words = _add_options(**options)
         key = options.get("idempotency_key")
-        with self._producers.borrow() as producer:
-            token = (key, 0) if key else (producer.name, next(producer.tokens))
-            return str(_retrier(producer).call("XADD", self.stream, "IDMP", *token, *words))
+
+        def send(messages: Iterable[Fields]) -> list[str]:
+            (entry,) = map(entry_words, messages)
+            with self._producers.borrow() as producer:
+                token = (key, 0) if key else (producer.name, next(producer.tokens))
+                return [str(call.send(producer.link, ["XADD", self.stream, "IDMP", *token, *words, *entry]))]
+
+        return around_adding(self._middleware, self.stream, [fields], send)[0]
 
     def add_json(self, value: object, **options: Unpack[AddOptions]) -> str:
         """Adds a message with a JSON payload, which `Message.json` reads."""
         return self.add(json_fields(value), **options)
 
-    def add_many(self, messages: Iterable[Fields], *, delay: Duration = 0, ttl: Duration = 0) -> list[str]:
+    def add_many(
+        self, messages: Iterable[Fields], *, delay: Duration = 0, ttl: Duration = 0, timeout: Duration | None = None
+    ) -> list[str]:
         """Adds messages in few round trips, each once. It is not atomic: see AddManyError."""
-        options = _add_options(delay=delay, ttl=ttl)
+        send = functools.partial(self._send_many, self._begin(timeout), _add_options(delay=delay, ttl=ttl))
+        return around_adding(self._middleware, self.stream, messages, send)
+
+    def _send_many(self, call: Call, options: Command, messages: Iterable[Fields]) -> list[str]:
         entries = [entry_words(fields) for fields in messages]
         ids: list[str] = []
         with self._producers.borrow() as producer:
             head = ["XADD", self.stream, "IDMP", producer.name]
             for batch in _batches(entries):
-                if caller_left.get()():
+                if call.caller.left():
                     break
-                replies = _retrier(producer).pipeline([[*head, next(producer.tokens), *options, *e] for e in batch])
+                server = call.retrier(producer.link)
+                replies = server.pipeline([[*head, next(producer.tokens), *options, *entry] for entry in batch])
                 ids += [reply if isinstance(reply, str) else "" for reply in replies]
                 for reply in replies:
                     if isinstance(reply, Exception):
                         error = AddManyError(f"{sum(map(bool, ids))} of {len(entries)} messages are confirmed: {reply}")
                         error.ids = ids + [""] * (len(entries) - len(ids))
+                        error.may_exist = any(isinstance(replies[i], Exception) for i in server.in_doubt)
+                        error.add_note("the others may have been added" if error.may_exist else "no other was added")
                         raise error from reply
         return ids
 
-    def cancel(self, id: str) -> bool:
+    def cancel(self, id: str, *, timeout: Duration | None = None) -> bool:
         """Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did."""
-        return bool(self._call("EVAL", CANCEL_SCRIPT, 1, self.stream, nonempty("id", id)))
+        return bool(self._call(timeout, "EVAL", CANCEL_SCRIPT, 1, self.stream, nonempty("id", id)))
+
+    def status(self, id: str, group: str, *, timeout: Duration | None = None) -> Status:
+        """Returns the state of a message in a consumer group."""
+        nonempty("group", group)
+        try:
+            return status_of(self._call(timeout, "XTRACE", self.stream, nonempty("id", id)), group)
+        except redis.ResponseError as error:
+            if str(error).startswith(("no such key", "Invalid stream ID")):
+                return Status("unknown")
+            raise
 
     def schedule(
         self,
@@ -101,6 +146,7 @@ class Queue:
         cron: str | None = None,
         tz: str | None = None,
         no_overlap: bool = False,
+        timeout: Duration | None = None,
     ) -> datetime:
         """Makes or replaces a schedule, and returns the time of its next message.
 
@@ -114,12 +160,12 @@ class Queue:
             raise ValueError("a schedule takes either every, or cron with an optional tz")
         if no_overlap:
             rule += "OVERLAP", "no"
-        next_ms = self._call("XSCHEDULE", "SET", self.stream, nonempty("name", name), *rule, *entry_words(fields))
-        return datetime.fromtimestamp(next_ms / 1000, UTC)
+        words = nonempty("name", name), *rule, *entry_words(fields)
+        return datetime.fromtimestamp(self._call(timeout, "XSCHEDULE", "SET", self.stream, *words) / 1000, UTC)
 
-    def unschedule(self, name: str) -> bool:
+    def unschedule(self, name: str, *, timeout: Duration | None = None) -> bool:
         """Deletes a schedule, and reports whether it existed."""
-        return bool(self._call("XSCHEDULE", "DEL", self.stream, nonempty("name", name)))
+        return bool(self._call(timeout, "XSCHEDULE", "DEL", self.stream, nonempty("name", name)))
 
     def start(self, group: str, handler: Handler, **options: Unpack[WorkOptions]) -> Worker:
         """Starts a worker of a consumer group in the background. It ignores signals."""
@@ -135,14 +181,12 @@ class Queue:
                 worker.wait()
                 raise
 
-    def _call(self, *command: Any) -> Any:
+    def _begin(self, timeout: Duration | None) -> Call:
+        return Call(seconds_of(timeout, self._timeout))
+
+    def _call(self, timeout: Duration | None, *command: Any) -> Any:
         with self._producers.borrow() as producer:
-            return _retrier(producer).call(*command)
-
-
-def _retrier(producer: Producer) -> Retrier:
-    deadline = time.monotonic() + RETRY_SECONDS
-    return Retrier(producer.link, lambda: time.monotonic() > deadline or caller_left.get()())
+            return self._begin(timeout).send(producer.link, list(command))
 
 
 def _add_options(
@@ -152,6 +196,7 @@ def _add_options(
     unique: str | None = None,
     debounce: tuple[str, Duration] | None = None,
     idempotency_key: str | None = None,
+    timeout: Duration | None = None,
 ) -> Command:
     words: Command = []
     delay_ms = milliseconds("delay", delay, -math.inf)

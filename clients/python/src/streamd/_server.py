@@ -24,6 +24,8 @@ class _Dialer:
 
     def __init__(self, pool: Any) -> None:
         given = pool.connection_kwargs
+        if any(base.__module__.startswith("fakeredis") for base in getattr(pool.connection_class, "__mro__", ())):
+            raise TypeError("a queue would bypass fakeredis, and reach a real server: use streamd.testing.FakeClient")
         if any(_PASSWORD_IN_ADDRESS.search(str(given.get(part))) for part in ("host", "port", "path")):
             # redis-py would repeat it in every error
             raise ValueError("the address of the client has a password in it: give it as password=, or use from_url")
@@ -68,17 +70,27 @@ class Server:
     def leader(self, stream: str, timeout: float) -> Address:
         leaders = self._leaders or self._discover(timeout)
         self._leaders = leaders
-        slot = key_slot(stream.encode(errors="surrogateescape"))
-        for first, last, address in leaders:
-            if first <= slot <= last:
-                return address
+        if address := _leader_among(leaders, stream):
+            return address
         raise redis.ConnectionError(f"the stream {stream} has no leader")
+
+    def known_leader(self, stream: str) -> Address | None:
+        """Never waits for the network."""
+        return _leader_among(self._leaders, stream)
 
     def forget_leaders(self) -> None:
         self._leaders = []
 
     def _discover(self, timeout: float) -> list[tuple[int, int, Address]]:
         return [(0, 16383, self.dialer.address)]
+
+
+def _leader_among(leaders: list[tuple[int, int, Address]], stream: str) -> Address | None:
+    slot = key_slot(stream.encode(errors="surrogateescape"))
+    for first, last, address in leaders:
+        if first <= slot <= last:
+            return address
+    return None
 
 
 class _Sentinels(Server):

@@ -5,21 +5,21 @@ import secrets
 import socket
 import threading
 import time
-import traceback
 from collections import Counter
 from collections.abc import Callable
 from logging import ERROR, INFO, WARNING
 from queue import SimpleQueue
 from typing import Any, Literal, NamedTuple
 
+from ._failure import describe, summary
 from ._group import Group
 from ._link import code
-from ._message import Later, Message, Permanent
+from ._message import Later, Message, Permanent, decisive
 from ._options import Settings
 from ._values import pairs
 
 TICK = 0.05  # seconds between looks at deadlines and at `stopping`
-_MAX_ERROR = 4096  # the server keeps no more
+_MAX_NAME = 200  # the log shows no more of the field `job`
 
 _ADVICE = {
     "NOGROUP": "the group or its stream was deleted",
@@ -49,6 +49,7 @@ class Delivery:
         self.group = group
         self.id, words, self.attempt, self.receipt = entry
         self.message = Message(group.stream, self.id, pairs(words), self.attempt)
+        self.message.last_attempt = 0 < group.max_attempts <= self.attempt
         self.started_at = time.monotonic()
         self.confirmed_at = asked_at  # when the read, or the last confirmed heartbeat, was sent
         self.timed_out_at: float | None = None
@@ -60,32 +61,31 @@ class Delivery:
         self.outcome: Outcome | None = None
 
     def log(self, level: int, event: str, **details: Any) -> None:
-        self.group.log(level, event, id=self.id, attempt=self.attempt, **details)
+        job: dict[str, Any] = {"job": self.message.name[:_MAX_NAME]} if self.message.name else {}
+        self.group.log(level, event, id=self.id, attempt=self.attempt, **job, **details)
 
     def cancel(self, cause: Literal["timeout", "loss", "stop"]) -> None:
         if self.cancelled_by is None:
             self.cancelled_by = cause
+            self.message._recalled = cause != "timeout"
             self.message.cancelled.set()
             if self.on_cancel:
                 self.on_cancel()
 
     def outcome_of(self, error: BaseException) -> Outcome:
         """Interprets an exception, and logs a failure."""
-        if self.cancelled_by in ("loss", "stop"):
+        cause = decisive(error)
+        if self.message._recalled:
             return GIVE_BACK
-        if isinstance(error, Later):
-            return Outcome("SILENT", error.delay_ms)
-        try:
-            summary = f"{type(error).__name__}: {error}"[:_MAX_ERROR]
-        except Exception:
-            summary = type(error).__name__
-        self.log(WARNING, "message failed", error=summary, exc_info=None if isinstance(error, Permanent) else error)
-        # The server counts dead letters by the first line.
-        text = summary + "\n" + "".join(traceback.format_tb(error.__traceback__, -20))
-        text = text[:_MAX_ERROR].encode(errors="backslashreplace").decode()
-        if isinstance(error, Permanent):
-            return Outcome("FATAL", error=text)
-        return Outcome("FAIL", self.group.retry_delay_ms(self.attempt), text)
+        if isinstance(cause, Later):
+            return Outcome("SILENT", cause.delay_ms)
+        dead = self.message.outcome(error) == "dead"
+        self.log(WARNING, "message failed", error=summary(cause), exc_info=None if dead else error)
+        if dead:
+            self.log(ERROR, "message is dead", error=summary(cause), exc_info=error)
+        if isinstance(cause, Permanent):
+            return Outcome("FATAL", error=describe(cause))
+        return Outcome("FAIL", self.group.retry_delay_ms(self.attempt), describe(cause))
 
 
 class State:
@@ -96,6 +96,7 @@ class State:
         self.consumer = f"{socket.gethostname()}-{os.getpid()}-{secrets.token_hex(3)}"
         self.stopping = False  # no Event, because a signal handler must take no lock
         self.joined = False
+        self.answered_at = 0.0  # when the server last answered a heartbeat, or the join
         self.ended = threading.Event()
         self.error: WorkerError | None = None
         self.finished: SimpleQueue[Delivery] = SimpleQueue()
@@ -104,7 +105,7 @@ class State:
         self._unsettled: set[Delivery] = set()
         self._counts: Counter[Group] = Counter()  # of _unsettled, but for the vacated ones
         self._in_slots: set[Delivery] = set()  # the same, but for results that wait for room
-        self._offline = False
+        self.offline = False
         self._failed_at = 0.0
 
     def fail(self, error: BaseException) -> None:
@@ -125,9 +126,9 @@ class State:
         with self._changed:
             if error:
                 self._failed_at = time.monotonic()
-            if not failures or self._offline == bool(error):
+            if not failures or self.offline == bool(error):
                 return
-            self._offline = bool(error)
+            self.offline = bool(error)
         if error:
             self.log(WARNING, "waiting for the server", error=error)
         else:

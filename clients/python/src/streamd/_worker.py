@@ -39,6 +39,8 @@ class Worker:
         self._settings = settings
         self._state = State(settings)
         self._handlers = Handlers(self._state, handler, loop)
+        if settings.probe:
+            settings.probe._attach(self._state)
         self._emptied = False
         self._stop_timed_out = False
         self._end: futures.Future[None] = futures.Future()
@@ -85,6 +87,7 @@ class Worker:
         try:
             for group in state.groups.values():
                 group.join(server)
+            state.answered_at = time.monotonic()
             state.joined = True
             host, port = link.address
             state.log(INFO, "worker started", server=f"{host}:{port}" if port else host)
@@ -170,7 +173,10 @@ class Worker:
         if left_ms <= 0 or delivery.lost or self._stop_timed_out or len(state.stuck) > self._settings.max_stuck:
             # The handler may outlive a worker that stops.
             delay_ms = max(delivery.group.retry_delay_ms(delivery.attempt), left_ms)
-            state.finish(delivery, Outcome("FAIL", delay_ms, "the handler ignores its timeout"), abandon=True)
+            error = TimeoutError("the handler ignores its timeout")
+            first = state.finish(delivery, Outcome("FAIL", delay_ms, str(error)), abandon=True)
+            if first and not delivery.lost and delivery.message.last_attempt:
+                delivery.log(ERROR, "message is dead", error=error, exc_info=error)
 
     def _drain(self) -> None:
         """Finishes or gives back the unsettled deliveries."""

@@ -1,0 +1,6 @@
+from django.apps import AppConfig
+
+
+class StreamdConfig(AppConfig):
+    name = "streamd.django"
+    label = "streamd"
