@@ -25,9 +25,19 @@ const OWN_OPTIONS = {
   replyMapping: "legacy",
 } as const;
 
+/** The call that sends a request. */
+export interface Caller {
+  /** Ends the request with its reason. A command that is not yet written then never will be. */
+  signal?: AbortSignal;
+  /** Gets the replies or errors of a request that was written to the socket. */
+  wrote(commands: Command[], replies: unknown[]): void;
+}
+
 /** A connection that ends with its first failure. While it is idle, it lets the process exit. */
 export class Connection {
   failure?: Error;
+  /** A call has run out of time on this connection, so it closes after its last request. */
+  retired = false;
   readonly #redis: Redis;
   readonly #ready: Promise<void>;
   readonly #requests = new Set<(error: Error) => void>(); // each function fails a running request
@@ -47,17 +57,31 @@ export class Connection {
   }
 
   /** Sends a pipeline, and returns a reply or an Error for each command. Texts are Buffers. */
-  send(commands: Command[], timeout: number): Promise<unknown[]> {
+  send(commands: Command[], timeout: number, caller?: Caller): Promise<unknown[]> {
     return new Promise((resolve) => {
+      let written = false;
       const finish = (replies: unknown[]) => {
-        this.#requests.delete(fail);
+        if (!this.#requests.delete(fail)) return;
+        caller?.signal?.removeEventListener("abort", leave);
+        if (written) caller?.wrote(commands, replies);
         if (!this.#requests.size) clearInterval(this.#watchdog);
+        if (!this.#requests.size && this.retired) this.close();
         resolve(replies);
       };
       const fail = (error: Error) => finish(commands.map(() => error));
+      const leave = () => {
+        this.retired = true;
+        fail(caller?.signal?.reason as Error);
+      };
+      const write = () => {
+        if (this.failure) throw this.failure;
+        written = this.#requests.has(fail);
+        return written ? this.#write(commands) : [];
+      };
       if (!this.#requests.size) this.#watch(timeout);
       this.#requests.add(fail);
-      this.#ready.then(() => this.#write(commands)).then(finish, fail);
+      caller?.signal?.addEventListener("abort", leave);
+      this.#ready.then(write).then(finish, fail);
     });
   }
 
@@ -70,7 +94,6 @@ export class Connection {
   }
 
   #write(commands: Command[]): Promise<unknown[]> {
-    if (this.failure) throw this.failure;
     this.#redis.stream.cork();
     const replies = commands.map(([name, ...words]) => this.#redis.callBuffer(name, words).catch((e: unknown) => e));
     this.#redis.stream.uncork();

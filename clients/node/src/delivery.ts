@@ -1,6 +1,7 @@
-import { inspect } from "node:util";
+import type { AsyncResource } from "node:async_hooks";
+import { Report } from "./errors";
 import type { Details, Group } from "./group";
-import { Later, Message, Permanent } from "./message";
+import { type Later, leavesOf, Message, Permanent } from "./message";
 import type { Logger } from "./options";
 import type { Command } from "./values";
 
@@ -15,7 +16,6 @@ export interface Outcome {
 export const DONE: Outcome = { verb: "ACK" };
 export const GIVE_BACK: Outcome = { verb: "SILENT" };
 
-const MAX_ERROR = 4096; // the server keeps no more
 const REASONS = { timeout: "the handler exceeded its timeout", loss: "the delivery is lost", stop: "the worker stops" };
 
 /** A message that the worker has read and not yet settled. Times are performance.now(). */
@@ -33,47 +33,63 @@ export class Delivery {
   lost = false;
   cancelledBy?: keyof typeof REASONS;
   outcome?: Outcome;
+  /** The asynchronous context that middleware gave the handler. Records about the message get it too. */
+  context?: AsyncResource;
+  #deathLogged = false;
 
   constructor(
     readonly group: Group,
     [id, words, attempt, receipt]: Entry,
     askedAt: number,
   ) {
-    this.message = new Message(group.stream, id.toString(), words, attempt);
+    this.message = new Message(group.stream, id.toString(), words, attempt, group.isLast(attempt));
     this.receipt = receipt.toString();
     this.confirmedAt = askedAt;
   }
 
-  log(level: keyof Logger, event: string, details?: Details): void {
-    this.group.log(level, event, { id: this.message.id, attempt: this.message.attempt, ...details });
+  log(level: keyof Logger, event: string, details?: Details, error?: Error): void {
+    const { id, attempt, name } = this.message;
+    const write = () => this.group.log(level, event, { id, attempt, ...(name && { job: name }), ...details }, error);
+    if (this.context) this.context.runInAsyncScope(write);
+    else write();
   }
 
   cancel(cause: keyof typeof REASONS): void {
     this.cancelledBy ??= cause;
+    this.message.recalled = this.cancelledBy !== "timeout";
     this.message.abort(new Error(REASONS[cause]));
   }
 
   /** Interprets an exception, and logs a failure. */
   outcomeOf(thrown: unknown): Outcome {
-    if (this.cancelledBy === "loss" || this.cancelledBy === "stop") return GIVE_BACK;
-    if (thrown instanceof Later) return { verb: "SILENT", delay: Math.max(thrown.delay, 0) };
-    // The properties of an error stay out, because those of HTTP clients have passwords. The server
-    // counts dead letters by the first line.
-    const lines = this.cancelledBy ? [REASONS.timeout] : [];
-    let cause = thrown;
-    do {
-      const link = cause as Partial<Error> | undefined;
-      lines.push(typeof link?.stack === "string" ? link.stack : inspect(cause, { depth: 0 }));
-      cause = link?.cause;
-    } while (cause && lines.length < 4);
-    const error = lines.join("\n").slice(0, MAX_ERROR);
-    this.log("warn", "message failed", { error: error.split("\n", 1)[0] });
-    return thrown instanceof Permanent ? { verb: "FATAL", error } : this.failure(error);
+    const errors = leavesOf(thrown);
+    if (this.message.outcomeOfFailure(thrown) === "postponed") {
+      if (this.message.recalled) return GIVE_BACK;
+      return { verb: "SILENT", delay: (errors as Later[]).reduce((longest, { delay }) => Math.max(longest, delay), 0) };
+    }
+    const report = new Report(thrown);
+    const error = report.text(this.cancelledBy && REASONS.timeout);
+    this.log("warn", "message failed", { error: firstLine(error) });
+    if (!errors.every((leaf) => leaf instanceof Permanent)) return this.failure(error, 0, report.error);
+    this.#logDeath(error, report.error);
+    return { verb: "FATAL", error };
   }
 
-  failure(error: string, minDelay = 0): Outcome {
+  /** Fails the attempt, and logs the death if it was the last. */
+  failure(error: string, minDelay = 0, exception = new Error(error)): Outcome {
+    if (this.message.lastAttempt) this.#logDeath(error, exception);
     return { verb: "FAIL", delay: Math.max(this.group.retryDelay(this.message.attempt), minDelay), error };
   }
+
+  #logDeath(text: string, exception: Error): void {
+    if (this.lost || this.#deathLogged) return; // the server ignores the outcome of a lost delivery
+    this.#deathLogged = true;
+    this.log("error", "message is dead", { error: firstLine(text) }, exception);
+  }
+}
+
+function firstLine(text: string): string {
+  return text.split("\n", 1)[0];
 }
 
 export function byGroup(deliveries: Delivery[]): Delivery[][] {

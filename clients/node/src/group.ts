@@ -25,9 +25,11 @@ export class Group {
     if (settings.keep) this.#keeper = new Keeper(this, settings.keep);
   }
 
-  log(level: keyof Logger, event: string, details: Details = {}): void {
+  log(level: keyof Logger, event: string, details: Details = {}, error?: Error): void {
     const all = Object.entries({ stream: this.stream, group: this.settings.group, ...details });
-    this.settings.logger[level](`${event} ${all.map(([name, value]) => `${name}=${quote(value)}`).join(" ")}`);
+    const line = `${event} ${all.map(([name, value]) => `${name}=${quote(value)}`).join(" ")}`;
+    if (error) this.settings.logger.error(line, error);
+    else this.settings.logger[level](line);
   }
 
   /** Creates the group only if it is missing, which takes memory and a permission. */
@@ -76,6 +78,12 @@ export class Group {
 
   get visibility(): number {
     return parseMs(this.#options.VISIBILITY);
+  }
+
+  /** Reports whether a failure of this attempt makes a dead letter. */
+  isLast(attempt: number): boolean {
+    const attempts = Number(this.#options.MAXDELIVER);
+    return attempts > 0 && attempt >= attempts;
   }
 
   /** Adds jitter to BACKOFF, so that messages that failed together come back apart. */

@@ -57,6 +57,7 @@ export class Heartbeats {
     }
     const error = replies.find(isError);
     if (error && !this.link.retryable(error)) return state.fail(error);
+    if (!error) state.answeredAt = performance.now();
     state.observe(error, this.#failures);
     this.#failures = error ? this.#failures + 1 : 0;
   }

@@ -1,7 +1,8 @@
 // Sends commands to the leader of their stream, through restarts, failovers and splits.
 import { setTimeout as sleep } from "node:timers/promises";
 import { types } from "node:util";
-import { Connection } from "./connection";
+import { ReplyError } from "ioredis";
+import { type Caller, Connection } from "./connection";
 import type { Server } from "./server";
 import type { Command } from "./values";
 
@@ -20,7 +21,8 @@ export function isError(reply: unknown): reply is Error {
 
 /** Returns the first word of an error reply, and "" for anything else. */
 export function code(reply: unknown): string {
-  return isError(reply) && reply.name === "ReplyError" ? reply.message.split(" ", 1)[0] : "";
+  // A minifier renames the class, and with it the errors of ioredis 5.
+  return reply instanceof ReplyError ? (reply as Error).message.split(" ", 1)[0] : "";
 }
 
 /** Reports whether the server has no room for a result. Other outcomes must not wait for it. */
@@ -39,24 +41,34 @@ export class Link {
   last?: Connection;
   readonly #connections = new Map<string, Connection>();
 
-  constructor(readonly server: Server) {}
+  constructor(private readonly server: Server) {}
+
+  /** Returns a link with connections of its own. */
+  fork(): Link {
+    return new Link(this.server);
+  }
 
   /** Tries a pipeline once, and returns a reply or an Error for each command. */
-  async send(commands: Command[], timeout = SILENCE): Promise<unknown[]> {
-    let connection;
+  async send(commands: Command[], timeout = SILENCE, caller?: Caller): Promise<unknown[]> {
+    let key, connection;
     try {
-      const options = await this.server.leader(streamOf(commands[0]), timeout);
-      const key = `${options.host}:${options.port}`;
+      const options = await this.server.leader(streamOf(commands[0]), timeout, caller?.signal);
+      key = `${options.host}:${options.port}`;
       connection = this.#connections.get(key);
       if (!connection || connection.failure) connection = new Connection(options);
       this.#connections.set(key, connection);
     } catch (error) {
-      this.server.forgetLeaders();
+      if (!caller?.signal?.aborted) this.server.forgetLeaders();
       return commands.map(() => error);
     }
     this.last = connection;
-    const replies = await connection.send(commands, timeout);
-    if (replies.some((reply) => this.retryable(reply))) {
+    const replies = await connection.send(commands, timeout, caller);
+    if (caller?.signal?.aborted) {
+      // The leader may be frozen. Later calls look for it again, and running ones keep the connection.
+      if (this.#connections.get(key) !== connection) return replies;
+      this.#connections.delete(key);
+      this.server.forgetLeaders();
+    } else if (replies.some((reply) => this.retryable(reply))) {
       connection.close();
       this.server.forgetLeaders();
     }
@@ -85,6 +97,7 @@ interface RetryRules {
   /** Gets each try's error and number. */
   observe?: (error: Error | undefined, failures: number) => void;
   waitsForMemory?: boolean;
+  caller?: Caller;
 }
 
 /** Repeats commands until they are answered. Each must be safe to run twice. */
@@ -96,16 +109,20 @@ export class Retrier {
 
   /** Returns a reply or the last error for each command. */
   async pipeline(commands: Command[]): Promise<unknown[]> {
+    const { caller } = this.rules;
+    const signal = caller?.signal;
     const replies: unknown[] = [];
     let rest = [...commands.keys()];
     for (let failures = 0; ; failures++) {
-      const fresh = await this.link.send(rest.map((i) => commands[i]));
+      const fresh = await this.link.send(rest.map((i) => commands[i]), SILENCE, caller);
+      if (signal?.aborted && failures) return replies; // the last error says more than the deadline
       for (const [n, i] of rest.entries()) replies[i] = fresh[n];
       rest = rest.filter((i) => this.retryable(replies[i]) && !lacksRoom(commands[i][0], replies[i]));
       this.rules.observe?.(rest.length ? (replies[rest[0]] as Error) : undefined, failures);
       if (!rest.length) return replies;
-      await sleep((failures > 25 ? 500 : 10 << Math.min(failures, 4)) * (1 + Math.random()));
-      if (this.rules.giveUp()) return replies;
+      const pause = (failures > 25 ? 500 : 10 << Math.min(failures, 4)) * (1 + Math.random());
+      await sleep(pause, undefined, { signal }).catch(() => {});
+      if (signal?.aborted || this.rules.giveUp()) return replies;
     }
   }
 

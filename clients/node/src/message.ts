@@ -1,8 +1,30 @@
 // The types that a handler uses.
+import { types } from "node:util";
+import { membersOf } from "./errors";
+import { isSchema, type StandardSchema, validate } from "./schema";
 import { entryWords, type Fields, milliseconds, nonempty, pairs, type Word } from "./values";
 
 /** A return acknowledges the message, and an exception fails the attempt. A promise is awaited. */
 export type Handler<T = unknown> = (message: Message<T>) => unknown;
+
+/** The handler of one named job, from `Job.handle`. */
+export class Route {
+  constructor(
+    readonly name: string,
+    readonly handler: Handler,
+  ) {}
+}
+
+export const GENERATOR = "the handler is a generator, so its code would never run: remove its * and yield";
+
+export function checkHandler(handler: unknown): void {
+  if (handler instanceof Route) throw new TypeError("a route is not a handler: pass router(route)");
+  if (typeof handler !== "function") throw new TypeError(`the handler must be a function, not ${typeof handler}`);
+  if (types.isGeneratorFunction(handler)) throw new TypeError(GENERATOR);
+}
+
+/** What a worker does with a message. It retries one that has failed or is postponed. */
+export type Outcome = "done" | "failed" | "postponed" | "dead";
 
 /** No retry can help: the message becomes a dead letter at once. */
 export class Permanent extends Error {
@@ -20,11 +42,41 @@ export class Later extends Error {
   }
 }
 
+/** Returns the errors in nested AggregateErrors, or else the error itself. */
+export function leavesOf(thrown: unknown): unknown[] {
+  const all = new Set([thrown]);
+  for (const error of all) membersOf(error).forEach((member) => all.add(member));
+  const leaves = [...all].filter((error) => !membersOf(error).length);
+  return leaves.length ? leaves : [thrown];
+}
+
+function badPayload(reason: string): Permanent {
+  return new Permanent(`the field data is not the expected JSON: ${reason}`);
+}
+
+/** Reads the field `data`. A validator that throws has given no verdict, so its error stays as it is. */
+export function payloadOf(
+  { data }: Readonly<Record<string, string>>,
+  check?: StandardSchema | ((value: unknown) => unknown),
+): unknown {
+  if (data === undefined) throw new Permanent("the field data is missing");
+  let value: unknown;
+  try {
+    value = JSON.parse(data);
+    if (!isSchema(check)) return check === undefined ? value : check(value);
+  } catch (error) {
+    throw badPayload(String(error));
+  }
+  return validate(check, value, badPayload);
+}
+
 /** One delivery of an entry of a stream. T is the type of its JSON payload. */
 export class Message<T = unknown> {
   readonly fields: Record<string, string>;
   /** @internal */
   result?: { stream: string; words: Word[] };
+  /** @internal A stop or a loss has cancelled the handler, so a failure does not count. */
+  recalled?: boolean;
   readonly #words: (string | Buffer)[];
   #aborter?: AbortController; // costs more than the rest of a message, so it is made on demand
 
@@ -34,9 +86,16 @@ export class Message<T = unknown> {
     readonly id: string,
     words: (string | Buffer)[],
     readonly attempt = 1,
+    /** A failure of this attempt makes a dead letter. */
+    readonly lastAttempt = false,
   ) {
     this.#words = words;
     this.fields = pairs(words);
+  }
+
+  /** The name of the job, or "" if the message has none. */
+  get name(): string {
+    return this.fields.job ?? "";
   }
 
   /** Aborts if the delivery is lost, or `timeout` or `stopTimeout` is over. Throw then. */
@@ -56,13 +115,22 @@ export class Message<T = unknown> {
   /** Returns the JSON payload. Throws Permanent if there is none, or if `check` throws. */
   json(): T;
   json<U>(check: (value: unknown) => U): U;
-  json(check = (value: unknown) => value): unknown {
-    if (this.fields.data === undefined) throw new Permanent("the field data is missing");
-    try {
-      return check(JSON.parse(this.fields.data));
-    } catch (error) {
-      throw new Permanent(`the field data is not the expected JSON: ${String(error)}`);
-    }
+  /** Returns the output of a schema, as a promise if it is asynchronous. Throws Permanent if it refuses. */
+  json<U>(schema: StandardSchema<unknown, U>): U | Promise<U>;
+  json(check?: StandardSchema | ((value: unknown) => unknown)): unknown {
+    return payloadOf(this.fields, check);
+  }
+
+  /** Says what the worker will do if the handler ends with this error, or with none. */
+  outcome(error?: unknown): Outcome {
+    return error === undefined || error === null ? "done" : this.outcomeOfFailure(error);
+  }
+
+  /** @internal */
+  outcomeOfFailure(thrown: unknown): Exclude<Outcome, "done"> {
+    const errors = leavesOf(thrown);
+    if (this.recalled || errors.every((error) => error instanceof Later)) return "postponed";
+    return this.lastAttempt || errors.every((error) => error instanceof Permanent) ? "dead" : "failed";
   }
 
   /**

@@ -1,8 +1,22 @@
 // The options of all calls, and their checks. Durations are milliseconds.
 import { inspect } from "node:util";
+import { type AddMiddleware, checkMiddleware, type Middleware } from "./middleware";
+import { Probe } from "./probe";
 import { milliseconds, nonempty, whole, type Word } from "./values";
 
-export interface AddOptions {
+export interface CallOptions {
+  /** The call ends after so long, with an UnavailableError. It wins over the timeout of the queue. */
+  timeout?: number;
+}
+
+export interface QueueOptions {
+  /** Each call ends after so long, with an UnavailableError. It does not apply to workers. */
+  timeout?: number;
+  /** Runs around each call that adds messages. The first is the outermost. */
+  addMiddleware?: readonly AddMiddleware[];
+}
+
+export interface AddOptions extends CallOptions {
   /** Hides the message from workers for so long. */
   delay?: number;
   /** No worker gets the message after it has been due for so long. */
@@ -15,7 +29,9 @@ export interface AddOptions {
   idempotencyKey?: string;
 }
 
-export interface ScheduleOptions {
+export type AddManyOptions = Pick<AddOptions, "delay" | "ttl" | "timeout">;
+
+export interface ScheduleOptions extends CallOptions {
   every?: number;
   /** The five fields of crontab, in place of `every`. */
   cron?: string;
@@ -25,7 +41,10 @@ export interface ScheduleOptions {
   noOverlap?: boolean;
 }
 
-export type Logger = Record<"info" | "warn" | "error", (line: string) => unknown>;
+export type Logger = Record<"info" | "warn", (line: string) => unknown> & {
+  /** The record of a dead message has a copy of its error, with name, message, stack and causes. */
+  error: (line: string, error?: Error) => unknown;
+};
 
 export interface WorkOptions {
   /** So many handlers run at once. The default is 1. */
@@ -55,9 +74,17 @@ export interface WorkOptions {
   untilEmpty?: boolean;
   /** The default writes to standard error. */
   logger?: Logger;
+  /** Runs around the handler. The first is the outermost. */
+  middleware?: readonly Middleware[];
+  /** Tells the health of this worker. */
+  probe?: Probe;
 }
 
-const STDERR: Logger = { info: console.error, warn: console.error, error: console.error };
+const STDERR: Logger = {
+  info: console.error,
+  warn: console.error,
+  error: (line, error) => (error ? console.error("%s\n%s", line, inspect(error)) : console.error(line)),
+};
 
 export function checkNames<O extends object>(options: O, names: (keyof O & string)[]): void {
   if (typeof options !== "object") throw new TypeError(`the options must be an object, not ${inspect(options)}`);
@@ -65,8 +92,12 @@ export function checkNames<O extends object>(options: O, names: (keyof O & strin
   if (unknown) throw new TypeError(`this call has no option ${unknown}, only ${names.join(", ")}`);
 }
 
+export function timeoutOf({ timeout }: CallOptions): number | undefined {
+  return timeout === undefined ? undefined : milliseconds("timeout", timeout, 1);
+}
+
 export function addWords(options: AddOptions): Word[] {
-  checkNames(options, ["delay", "ttl", "unique", "debounce", "idempotencyKey"]);
+  checkNames(options, ["delay", "ttl", "unique", "debounce", "idempotencyKey", "timeout"]);
   const { unique, debounce } = options;
   const words: Word[] = [];
   const ttl = milliseconds("ttl", options.ttl ?? 0);
@@ -83,7 +114,7 @@ export function addWords(options: AddOptions): Word[] {
 }
 
 export function scheduleWords(options: ScheduleOptions): Word[] {
-  checkNames(options, ["every", "cron", "tz", "noOverlap"]);
+  checkNames(options, ["every", "cron", "tz", "noOverlap", "timeout"]);
   const { every, cron, tz } = options;
   const overlap = options.noOverlap ? ["OVERLAP", "no"] : [];
   if (every !== undefined && !cron && !tz) return ["EVERY", `${milliseconds("every", every, 1)}ms`, ...overlap];
@@ -97,9 +128,10 @@ export type Settings = ReturnType<typeof settingsOf>;
 export function settingsOf(stream: string, group: string, options: WorkOptions) {
   checkNames(options, [
     "concurrency", "keep", "lowerPriority", "attempts", "backoff", "timeout", "maxStuck", "stopTimeout",
-    "resultTimeout", "cancelWhenCutOff", "untilEmpty", "logger",
+    "resultTimeout", "cancelWhenCutOff", "untilEmpty", "logger", "middleware", "probe",
   ]);
-  const { concurrency = 1, keep, lowerPriority = [], attempts, backoff } = options;
+  const { concurrency = 1, keep, lowerPriority = [], attempts, backoff, probe } = options;
+  if (probe !== undefined && !(probe instanceof Probe)) throw new TypeError("probe takes a new Probe()");
   if (!Array.isArray(lowerPriority) || new Set([stream, ...lowerPriority]).size <= lowerPriority.length) {
     throw new TypeError(`lowerPriority takes a list of other streams, each once, not ${inspect(lowerPriority)}`);
   }
@@ -124,5 +156,7 @@ export function settingsOf(stream: string, group: string, options: WorkOptions) 
     cancelWhenCutOff: options.cancelWhenCutOff ?? false,
     untilEmpty: options.untilEmpty ?? false,
     logger: options.logger ?? STDERR,
+    middleware: checkMiddleware("middleware", options.middleware),
+    probe,
   };
 }

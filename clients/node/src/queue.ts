@@ -1,48 +1,67 @@
+import { Call, UnavailableError } from "./call";
 import { CANCEL_SCRIPT } from "./cancel";
-import { isError, Link, Retrier } from "./link";
+import { FakeClient } from "./fake";
+import { code, isError, Link } from "./link";
 import type { Handler } from "./message";
-import type { AddOptions, ScheduleOptions, WorkOptions } from "./options";
-import { addWords, checkNames, scheduleWords, settingsOf } from "./options";
+import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware";
+import type { AddManyOptions, AddOptions, CallOptions, QueueOptions, ScheduleOptions, WorkOptions } from "./options";
+import { addWords, checkNames, scheduleWords, settingsOf, timeoutOf } from "./options";
 import { MAX_TOKENS, withTokens } from "./producers";
 import { type Client, serverOf } from "./server";
-import { entryWords, type Fields, jsonFields, nonempty } from "./values";
+import { type Status, statusOf, type TraceRow } from "./status";
+import { type Command, entryWords, type Fields, jsonFields, nonempty, type Word } from "./values";
 import { stopOnSignals, Worker } from "./worker";
 
-const RETRY_MS = 30_000; // well below the default IDMP-DURATION, after which a retry would add a duplicate
+type Entry = (string | Buffer)[];
+
 const BATCH_BYTES = 1 << 20;
 
 /** Some messages were not confirmed. `ids` has "" for these, and the ids of the others. */
 export class AddManyError extends Error {
   override name = "AddManyError";
 
+  /** `mayExist` is false if none of the unconfirmed messages was added, or ever will be. */
   constructor(
     readonly ids: string[],
     cause: Error,
+    readonly mayExist = true,
   ) {
-    super(`${ids.filter(Boolean).length} of ${ids.length} messages are confirmed: ${cause.message}`, { cause });
+    const confirmed = `${ids.filter(Boolean).length} of ${ids.length} messages are confirmed`;
+    super(`${confirmed}${cause instanceof UnavailableError ? "; for the rest," : ":"} ${cause.message}`, { cause });
   }
 }
 
 /**
  * A stream on the server, Sentinel master or cluster of a client. T is the type of its JSON payload.
  * While the server is unavailable, calls retry for 30 seconds, and then throw the last error.
+ * A `timeout` ends them sooner.
  */
 export class Queue<T = unknown> {
   readonly stream: string;
   readonly #link: Link;
+  readonly #timeout?: number;
+  readonly #middleware: AddMiddleware[];
 
-  constructor(client: Client, stream: string) {
-    this.#link = linkOf(client);
+  constructor(client: Client | FakeClient, stream: string, options: QueueOptions = {}) {
+    this.#link = client instanceof FakeClient ? client.link : linkOf(client);
     this.stream = nonempty("stream", stream);
+    checkNames(options, ["timeout", "addMiddleware"]);
+    this.#timeout = timeoutOf(options);
+    this.#middleware = checkMiddleware("addMiddleware", options.addMiddleware);
   }
 
   /** Adds a message once, and returns its id. If the call gives up, the message may exist. */
   async add(fields: Fields, options: AddOptions = {}): Promise<string> {
-    const words = [...addWords(options), ...entryWords(fields)];
-    const send = (name: string, token: number) =>
-      this.#server().call("XADD", this.stream, "IDMP", name, token, ...words);
+    const words = addWords(options);
     const key = options.idempotencyKey ?? "";
-    return String(await (key === "" ? withTokens(1, send) : send(nonempty("idempotencyKey", key), 0)));
+    if (key !== "") nonempty("idempotencyKey", key);
+    const call = this.#call("add", options);
+    const ids = await this.#adding([fields], async ([entry]) => {
+      const send = (name: string, token: number) =>
+        call.send("XADD", this.stream, "IDMP", name, token, ...words, ...entry);
+      return [String(await (key === "" ? withTokens(1, send) : send(key, 0)))];
+    });
+    return ids[0];
   }
 
   /** Adds a message with a JSON payload, which `Message.json` reads. */
@@ -51,42 +70,47 @@ export class Queue<T = unknown> {
   }
 
   /** Adds messages in few round trips, each once. It is not atomic: see AddManyError. */
-  async addMany(messages: Iterable<Fields>, options: Pick<AddOptions, "delay" | "ttl"> = {}): Promise<string[]> {
-    checkNames(options, ["delay", "ttl"]);
+  async addMany(messages: Iterable<Fields>, options: AddManyOptions = {}): Promise<string[]> {
+    checkNames(options, ["delay", "ttl", "timeout"]);
     const words = addWords(options);
-    const entries = [...messages].map(entryWords);
-    const ids: string[] = [];
-    for (const batch of batches(entries)) {
-      const replies = await withTokens(batch.length, (name, first) => {
-        const head = ["XADD", this.stream, "IDMP", name] as const;
-        return this.#server().pipeline(batch.map((entry, i) => [...head, first + i, ...words, ...entry]));
-      });
-      ids.push(...replies.map((reply) => (isError(reply) ? "" : String(reply))));
-      const error = replies.find(isError);
-      if (error) throw new AddManyError(entries.map((_, i) => ids[i] ?? ""), error);
-    }
-    return ids;
+    const call = this.#call("add", options);
+    return this.#adding([...messages], (entries) => this.#addBatches(call, words, entries));
   }
 
   /** Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did. */
-  async cancel(id: string): Promise<boolean> {
-    return (await this.#server().call("EVAL", CANCEL_SCRIPT, 1, this.stream, nonempty("id", id))) === 1;
+  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
+    checkNames(options, ["timeout"]);
+    return (await this.#call("write", options).send("EVAL", CANCEL_SCRIPT, 1, this.stream, nonempty("id", id))) === 1;
   }
 
   /** Makes or replaces a schedule, and returns the time of its next message. */
   async schedule(name: string, fields: Fields, options: ScheduleOptions): Promise<Date> {
     const words = [nonempty("name", name), ...scheduleWords(options), ...entryWords(fields)];
-    return new Date(Number(await this.#server().call("XSCHEDULE", "SET", this.stream, ...words)));
+    return new Date(Number(await this.#call("write", options).send("XSCHEDULE", "SET", this.stream, ...words)));
   }
 
   /** Deletes a schedule, and reports whether it existed. */
-  async unschedule(name: string): Promise<boolean> {
-    return (await this.#server().call("XSCHEDULE", "DEL", this.stream, nonempty("name", name))) === 1;
+  async unschedule(name: string, options: CallOptions = {}): Promise<boolean> {
+    checkNames(options, ["timeout"]);
+    return (await this.#call("write", options).send("XSCHEDULE", "DEL", this.stream, nonempty("name", name))) === 1;
+  }
+
+  /** Returns what has become of a message in a group. */
+  async status(id: string, group: string, options: CallOptions = {}): Promise<Status> {
+    checkNames(options, ["timeout"]);
+    nonempty("group", group);
+    try {
+      const rows = await this.#call("read", options).send("XTRACE", this.stream, nonempty("id", id));
+      return statusOf(rows as TraceRow[], group);
+    } catch (error) {
+      if (code(error) === "ERR" && (error as Error).message.includes("no such key")) return statusOf([], group);
+      throw error;
+    }
   }
 
   /** Starts a worker of a consumer group in the background. It ignores signals. */
   start(group: string, handler: Handler<T>, options: WorkOptions = {}): Worker {
-    return new Worker(this.#link.server, settingsOf(this.stream, group, options), handler as Handler);
+    return new Worker(this.#link, settingsOf(this.stream, group, options), handler as Handler);
   }
 
   /** Runs a worker until it ends. SIGINT and SIGTERM stop it. */
@@ -94,9 +118,38 @@ export class Queue<T = unknown> {
     await stopOnSignals(this.start(group, handler, options));
   }
 
-  #server(): Retrier {
-    const deadline = performance.now() + RETRY_MS;
-    return new Retrier(this.#link, { giveUp: () => performance.now() > deadline });
+  #call(kind: "add" | "write" | "read", options: CallOptions): Call {
+    return new Call(this.#link, kind, timeoutOf(options) ?? this.#timeout);
+  }
+
+  /** Checks messages, and passes them through the middleware to `add`. */
+  #adding(messages: Fields[], add: (entries: Entry[]) => Promise<string[]>): Promise<string[]> {
+    const entries = messages.map(entryWords);
+    if (!this.#middleware.length) return add(entries);
+    const wrapped = aroundAdding(this.#middleware, async (addition) => {
+      if (addition.messages.length !== entries.length) {
+        throw new TypeError("addMiddleware may change the fields of messages, but not their number");
+      }
+      return add(addition.messages.map(entryWords));
+    });
+    return wrapped({ stream: this.stream, messages: messages.map((fields) => ({ ...fields })) });
+  }
+
+  async #addBatches(call: Call, words: Word[], entries: Entry[]): Promise<string[]> {
+    const ids: string[] = [];
+    for (const batch of batches(entries)) {
+      await withTokens(batch.length, async (name, first) => {
+        const head = ["XADD", this.stream, "IDMP", name] as const;
+        const commands = batch.map((entry, i): Command => [...head, first + i, ...words, ...entry]);
+        const replies = await call.pipeline(commands);
+        ids.push(...replies.map((reply) => (isError(reply) ? "" : String(reply))));
+        const error = replies.find(isError);
+        if (!error) return;
+        const mayExist = commands.some((command, i) => isError(replies[i]) && call.mayExist(command));
+        throw new AddManyError(entries.map((_, i) => ids[i] ?? ""), call.explain(error, mayExist), mayExist);
+      });
+    }
+    return ids;
   }
 }
 
@@ -112,7 +165,7 @@ function linkOf(client: Client): Link {
   return link;
 }
 
-function* batches(entries: (string | Buffer)[][]) {
+function* batches(entries: Entry[]) {
   let start = 0;
   let size = 0;
   for (let end = 1; end <= entries.length; end++) {

@@ -1,15 +1,16 @@
+import { AsyncResource } from "node:async_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { types } from "node:util";
 import { Delivery, DONE, type Entry, GIVE_BACK } from "./delivery";
 import type { Group } from "./group";
 import type { Heartbeats } from "./heartbeat";
 import { type Link, Retrier } from "./link";
-import type { Handler } from "./message";
+import { checkHandler, GENERATOR, type Handler, type Message } from "./message";
+import { aroundHandler } from "./middleware";
 import type { Settler } from "./settler";
 import { type State, TICK } from "./state";
 
 const READ_BYTES = 256 << 10; // a message gets no heartbeat before the whole reply has arrived
-const GENERATOR = "the handler is a generator, so its code would never run: remove its * and yield";
 
 /** Joins the groups, fills free slots with messages, and runs their handlers. */
 export class Reader {
@@ -24,8 +25,7 @@ export class Reader {
     private readonly settler: Settler,
     private readonly heartbeats: Heartbeats,
   ) {
-    if (typeof handler !== "function") throw new TypeError(`the handler must be a function, not ${typeof handler}`);
-    if (types.isGeneratorFunction(handler)) throw new TypeError(GENERATOR);
+    checkHandler(handler);
     this.#server = new Retrier(link, { giveUp: () => state.stopping, observe: state.observe, waitsForMemory: true });
   }
 
@@ -34,6 +34,7 @@ export class Reader {
     try {
       for (const group of state.groups) await group.join(this.#server);
       state.joined = true;
+      state.answeredAt = performance.now();
       state.groups[0].log("info", "worker started", { server: this.#server.link.last!.address });
       this.heartbeats.run().catch(state.fail);
       while (!state.stopping) await this.#fill();
@@ -89,9 +90,10 @@ export class Reader {
   }
 
   async #handle(delivery: Delivery): Promise<void> {
-    const { handler } = this;
+    const handler = this.#handlerOf(delivery);
     let outcome = DONE;
     delivery.startedAt = performance.now();
+    this.state.running++;
     try {
       const value = await handler(delivery.message);
       if (types.isGeneratorObject(value)) {
@@ -100,8 +102,20 @@ export class Reader {
       }
     } catch (error) {
       outcome = delivery.outcome ?? delivery.outcomeOf(error);
+    } finally {
+      this.state.running--;
     }
     this.state.stuck.delete(delivery);
     if (!delivery.outcome) this.settler.finish(delivery, outcome);
+  }
+
+  #handlerOf(delivery: Delivery): Handler {
+    const { handler } = this;
+    const { middleware } = this.state.settings;
+    if (!middleware.length) return handler;
+    return aroundHandler(middleware, (m: Message) => {
+      delivery.context = new AsyncResource("streamd");
+      return handler(m);
+    });
   }
 }

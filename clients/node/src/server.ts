@@ -3,20 +3,21 @@
 // The library opens its own connections. That of the client may have no timeout, may stay with a
 // former leader, and cannot route the commands that Redis lacks.
 import { type Cluster, Command, Redis, type RedisOptions } from "ioredis";
-import { Connection } from "./connection";
+import { type Address, Discovery, type Shard } from "./discovery";
 
 export type Client = Redis | Cluster;
 
 export interface Server {
   readonly failsOver: boolean;
   /** Returns the options for a connection to the leader. Host and port tell leaders apart. */
-  leader(stream: string, timeout: number): RedisOptions | Promise<RedisOptions>;
+  leader(stream: string, timeout: number, signal?: AbortSignal): RedisOptions | Promise<RedisOptions>;
   forgetLeaders(): void;
 }
 
 export function serverOf(client: Client): Server {
-  if (typeof client?.callBuffer !== "function") {
-    throw new TypeError("a queue takes a client of ioredis, such as new Redis()");
+  // The library would bypass a mock, and reach the real server in its options.
+  if (typeof client?.callBuffer !== "function" || typeof client.sendCommand !== "function" || !client.options) {
+    throw new TypeError("a queue takes a client of ioredis, such as new Redis(); in place of a mock, new FakeClient()");
   }
   if (client.options.keyPrefix) {
     throw new TypeError("a queue takes a client without keyPrefix: put the prefix into the stream's name");
@@ -52,51 +53,62 @@ class SingleServer implements Server {
   forgetLeaders(): void {} // each new connection asks Sentinel
 }
 
-type Address = Pick<RedisOptions, "host" | "port">;
-type SlotsRow = [first: number, last: number, ...replicas: [host: Buffer | null, port: number][]];
-type Shard = { first: number; last: number; nodes: Address[] };
-
 class ClusterServer implements Server {
   readonly failsOver = true;
-  readonly #seeds: Address[];
+  readonly #seeds: RedisOptions[];
   #learned: Address[];
-  #shards?: Promise<Shard[]>;
+  #discovery?: Discovery;
   #turn = 0;
 
   constructor(private readonly client: Cluster) {
-    const addressOf = ({ options: { host, port } }: Redis) => ({ host, port });
     // A client that never connects reads all spellings of a node: a port, a URL or an object.
-    this.#seeds = (client["startupNodes"] as string[]).map((node) => addressOf(new Redis(node, { lazyConnect: true })));
+    this.#seeds = (client["startupNodes"] as string[]).map((node) => new Redis(node, { lazyConnect: true }).options);
     this.#seeds.forEach(checkAddress);
-    this.#learned = client.nodes().map(addressOf);
+    this.#learned = client.nodes().map(({ options: { host, port } }) => ({ host, port }));
   }
 
-  async leader(stream: string, timeout: number): Promise<RedisOptions> {
-    this.#shards ??= this.#discover(timeout);
+  async leader(stream: string, timeout: number, signal?: AbortSignal): Promise<RedisOptions> {
+    if (!this.#discovery || this.#discovery.abandoned) this.#discovery = this.#discover(timeout);
     const slot = new Command("xlen", [stream]).getSlot();
-    const shard = (await this.#shards).find(({ first, last }) => first <= slot && slot <= last);
+    const shard = (await this.#discovery.wait(signal)).find(({ first, last }) => first <= slot && slot <= last);
     if (!shard) throw new Error(`the stream ${stream} has no leader`);
-    return { ...this.client.options.redisOptions, ...shard.nodes[0] };
+    return this.#optionsOf(this.#remap(shard.nodes[0]));
   }
 
   forgetLeaders(): void {
-    this.#shards = undefined;
+    this.#discovery = undefined;
   }
 
-  async #discover(timeout: number): Promise<Shard[]> {
+  #discover(timeout: number): Discovery {
     const nodes = [...new Map([...this.#seeds, ...this.#learned].map((n) => [`${n.host}:${n.port}`, n])).values()];
-    const asked = nodes[this.#turn++ % nodes.length];
-    const connection = new Connection({ ...this.client.options.redisOptions, ...asked });
-    const [reply] = await connection.send([["CLUSTER", "SLOTS"]], timeout);
-    connection.close();
-    if (!Array.isArray(reply)) throw reply;
-    const shards = (reply as SlotsRow[]).map(([first, last, ...replicas]) => ({
-      first,
-      last,
-      nodes: replicas.map(([host, port]) => this.#remap({ host: host?.toString() || asked.host, port })),
-    }));
-    if (shards.length) this.#learned = shards.flatMap((shard) => shard.nodes);
-    return shards;
+    const nextNode = () => {
+      const { host, port } = nodes[this.#turn++ % nodes.length];
+      return this.#optionsOf({ host, port });
+    };
+    const learn = (shards: Shard[]) => {
+      if (shards.length) this.#learned = shards.flatMap((shard) => shard.nodes.map((node) => this.#remap(node)));
+    };
+    const discovery = new Discovery(nextNode, nodes.length, timeout);
+    discovery.shards.then(learn).catch(() => {}); // the waiting calls get the error
+    return discovery;
+  }
+
+  /** Takes login and TLS from the node's own seed, else from redisOptions, else from another seed. */
+  #optionsOf(node: Address): RedisOptions {
+    const shared: RedisOptions = this.client.options.redisOptions ?? {};
+    const own = this.#seeds.find(({ host, port }) => host === node.host && port === node.port) ?? {};
+    const sources = [own, shared, ...this.#seeds];
+    const login = sources.find(({ password }) => password) ?? sources.find(({ username }) => username);
+    // rediss:// gives the value true, which must not replace the certificates of another source.
+    const secure = sources.find(({ tls }) => tls && typeof tls === "object") ?? sources.find(({ tls }) => tls);
+    return {
+      ...shared,
+      username: login?.username || shared.username,
+      password: login?.password,
+      tls: secure?.tls,
+      family: shared.family ?? this.#seeds[0]?.family,
+      ...node,
+    };
   }
 
   #remap(address: Address): Address {

@@ -65,7 +65,7 @@ export class Settler {
   /** Plans another try for an outcome that the server refused, and reports whether it did. */
   #fallBack(delivery: Delivery, error: Error): boolean {
     if (delivery.outcome?.delay && code(error) === "ERR") {
-      this.finish(delivery, { verb: "FAIL", error: delivery.outcome.error ?? error.message });
+      this.finish(delivery, { ...delivery.failure(delivery.outcome.error ?? error.message), delay: 0 });
     } else if (delivery.outcome !== DONE || !delivery.message.result) {
       return false;
     } else if (lacksRoom("XACKADD", error)) {

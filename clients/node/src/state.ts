@@ -21,13 +21,18 @@ export class State {
   readonly unsettled = new Set<Delivery>();
   /** The handlers of these deliveries still run, with or without their messages. */
   readonly stuck = new Set<Delivery>();
+  /** The number of handlers that run. */
+  running = 0;
+  /** When the server last answered a heartbeat or the join. */
+  answeredAt = -Infinity;
+  /** An outage is under way. */
+  offline = false;
   joined = false;
   stopping = false;
   ended = false;
   error?: Error;
   readonly #inSlots = new Set<Delivery>(); // unsettled, but for stuck handlers and results that wait for room
   #wakeReader?: (value: void) => void;
-  #offline = false;
   #failedAt = 0;
 
   constructor(readonly settings: Settings) {
@@ -53,8 +58,8 @@ export class State {
   /** Logs the beginning and the end of an outage. */
   readonly observe = (error: Error | undefined, failures: number): void => {
     if (error) this.#failedAt = performance.now();
-    if (!failures || this.ended || this.#offline === Boolean(error)) return;
-    this.#offline = Boolean(error);
+    if (!failures || this.ended || this.offline === Boolean(error)) return;
+    this.offline = Boolean(error);
     if (error) this.groups[0].log("warn", "waiting for the server", { error });
     else this.groups[0].log("info", "the server answers again");
   };

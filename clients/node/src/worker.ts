@@ -3,11 +3,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Delivery, GIVE_BACK } from "./delivery";
 import { Heartbeats } from "./heartbeat";
-import { Link } from "./link";
+import type { Link } from "./link";
 import type { Handler } from "./message";
 import type { Settings } from "./options";
 import { Reader } from "./reader";
-import type { Server } from "./server";
 import { Settler } from "./settler";
 import { State, TICK } from "./state";
 
@@ -24,12 +23,13 @@ export class Worker {
   #stopTimedOut = false;
 
   /** @internal */
-  constructor(server: Server, settings: Settings, handler: Handler) {
+  constructor(link: Link, settings: Settings, handler: Handler) {
     this.#state = new State(settings);
-    this.#links = { read: new Link(server), heartbeat: new Link(server), settle: new Link(server) };
+    this.#links = { read: link.fork(), heartbeat: link.fork(), settle: link.fork() };
     this.#settler = new Settler(this.#state, this.#links.settle);
     const heartbeats = new Heartbeats(this.#state, this.#links.heartbeat);
     this.#reader = new Reader(this.#state, this.#links.read, handler, this.#settler, heartbeats);
+    settings.probe?.watch(this.#state);
     this.done = this.#run();
   }
 

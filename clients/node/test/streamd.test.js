@@ -1,32 +1,15 @@
-// TestLibraries in tests/integration starts the servers, and runs this file.
+// TestLibraries in tests/integration starts the servers, and runs this file, which loads the others.
 const { deepEqual, equal, match, ok, rejects, throws } = require("node:assert/strict");
 const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
+const { drain, lazy, logger, nothing, Redis, scene, streamd } = require("./scene");
 
-// Both modules come from NODE_PATH, and not from this package's folder.
-const load = require("node:module").createRequire("/");
-const { Redis } = /** @type {typeof import("ioredis")} */ (load("ioredis"));
-const { jsonFields, Later, Message, Queue } = /** @type {typeof import("streamd")} */ (load("streamd"));
+for (const file of ["deadlines", "errors", "fake", "jobs", "middleware", "status"]) require(`./${file}.test`);
 
+const { jsonFields, Later, Message, Queue } = streamd;
 const { env } = process;
-const nothing = () => {};
-const logger = { info: nothing, warn: nothing, error: nothing };
-const lazy = (address, options) => new Redis(address, { lazyConnect: true, ...options });
-const drain = (queue, handler, options) => queue.work("g", handler, { untilEmpty: true, logger, ...options });
-
-/**
- * Gives a test its own stream. `ask` sends a command whose first argument is that stream.
- * @param {(queue: import("streamd").Queue, ask: (...words) => Promise<any>, client) => Promise<void>} body
- */
-function scene(name, body) {
-  test(name, { timeout: 60_000 }, async () => {
-    const client = new Redis(String(env.TEST_SOCKET));
-    const ask = (command, ...args) => client.call(command.split(" ")[0], ...command.split(" ").slice(1), name, ...args);
-    await body(new Queue(client, name), ask, client).finally(() => client.disconnect());
-  });
-}
 
 async function attempts(queue) {
   const seen = [];

@@ -1,0 +1,90 @@
+// Named jobs. The field `job` has the name, and the field `data` the payload as JSON.
+import { checkHandler, type Handler, type Message, payloadOf, Route } from "./message";
+import type { AddManyOptions, AddOptions, ScheduleOptions } from "./options";
+import type { Queue } from "./queue";
+import { exactJSON, isSchema, type StandardSchema, validate } from "./schema";
+import { jsonFields, nonempty } from "./values";
+
+/** A queue, whatever the type of its own payloads. */
+type AnyQueue = Pick<Queue, "add" | "addMany" | "schedule">;
+
+/** A kind of job, for any queue. Producers pass an Input, and its handler gets an Output. */
+export class Job<Input = unknown, Output = Input> {
+  readonly name: string;
+  readonly #schema?: StandardSchema<Input, Output>;
+
+  /** Without a schema, the payload must be plain JSON, and nothing checks its shape at run time. */
+  constructor(name: string, schema?: StandardSchema<Input, Output>) {
+    this.name = nonempty("the name of a job", name);
+    if (schema !== undefined && !isSchema(schema)) {
+      throw new TypeError("a job takes a Standard Schema, such as one of zod or valibot");
+    }
+    this.#schema = schema;
+  }
+
+  /** Adds the job once, and returns its id. */
+  async add(queue: AnyQueue, payload: Input, options?: AddOptions): Promise<string> {
+    return checkQueue(queue).add(await this.encode(payload), options);
+  }
+
+  /** Adds a job for each payload, as `Queue.addMany` does. It adds none if it refuses a payload. */
+  async addMany(queue: AnyQueue, payloads: Iterable<Input>, options?: AddManyOptions): Promise<string[]> {
+    checkQueue(queue);
+    if (typeof payloads !== "object" || !payloads?.[Symbol.iterator]) {
+      throw new TypeError("addMany takes a list of payloads");
+    }
+    return queue.addMany(await Promise.all([...payloads].map((payload) => this.encode(payload))), options);
+  }
+
+  /** Makes or replaces a schedule, and returns the time of its next job. */
+  async schedule(queue: AnyQueue, name: string, payload: Input, options: ScheduleOptions): Promise<Date> {
+    return checkQueue(queue).schedule(name, await this.encode(payload), options);
+  }
+
+  /** Returns the fields of a message. Throws a TypeError if a worker could not read the payload back. */
+  async encode(payload: Input): Promise<{ job: string; data: string }> {
+    const job = this.name;
+    if (!this.#schema) {
+      const advice = "convert it to plain JSON, or give the job a schema that restores it";
+      const refusal = (part: string) => new TypeError(`the job "${job}" cannot read ${part} back from JSON: ${advice}`);
+      return { job, data: exactJSON(payload, refusal) };
+    }
+    const { data } = jsonFields(payload);
+    const refusal = (issues: string) => new TypeError(`the job "${job}" refuses the JSON of this payload: ${issues}`);
+    await validate(this.#schema, JSON.parse(data), refusal);
+    return { job, data };
+  }
+
+  /** Returns the payload in the fields of a message. Throws Permanent if it does not fit. */
+  async decode(fields: Readonly<Record<string, string>>): Promise<Output> {
+    return await (payloadOf(fields, this.#schema) as Output | Promise<Output>);
+  }
+
+  /** Returns a route for `router`. */
+  handle(handler: (message: Message, payload: Output) => unknown): Route {
+    checkHandler(handler);
+    if (!this.#schema) return new Route(this.name, (m) => handler(m, m.json() as Output));
+    return new Route(this.name, async (m) => handler(m, await this.decode(m.fields)));
+  }
+}
+
+function checkQueue(queue: AnyQueue): AnyQueue {
+  if (typeof queue?.addMany !== "function") throw new TypeError("the first argument of this call must be a Queue");
+  return queue;
+}
+
+/** Returns a handler that serves several jobs. Other messages fail, so a newer worker can take them. */
+export function router(...routes: Route[]): Handler {
+  if (!routes.length) throw new TypeError("a router needs at least one route");
+  const handlers = new Map<string, Handler>();
+  for (const route of routes) {
+    if (!(route instanceof Route)) throw new TypeError("a router takes routes, such as job.handle(handler)");
+    if (handlers.has(route.name)) throw new TypeError(`the job "${route.name}" has two routes`);
+    handlers.set(route.name, route.handler);
+  }
+  return (m) => {
+    const handler = handlers.get(m.name);
+    if (handler) return handler(m);
+    throw new Error(m.name ? `no handler for the job ${JSON.stringify(m.name)}` : "the message has no field job");
+  };
+}
