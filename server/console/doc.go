@@ -10,6 +10,7 @@
 //	actions.go   the table of buttons; act.go asks, sends and reports
 //	editor.go    the form for a message; again.go returns what the user has typed
 //	choose.go    a typed search as options of XSEARCH; search.go sends them
+//	jobs.go      the names of named jobs
 //	refresh.go   how pages stay fresh and cheap
 //	proxy.go     requests that have passed a proxy
 //	text.go      users' bytes as text, and as parameters of links

@@ -27,6 +27,7 @@ const (
 type entryView struct {
 	Key, ID  string
 	Exists   bool
+	Job      string // the name of a named job
 	Fields   []shownField
 	LeftOut  int64 // fields that are not shown
 	Letter   *letter
@@ -106,6 +107,7 @@ func entryPage(v *visit) any {
 	p := &entryView{Key: v.param("key"), ID: v.param("id")}
 	fields, letter := readFields(v.entryOf())
 	p.Exists, p.Letter = fields != nil, letter
+	p.Job, _ = splitJob(fields)
 	room := entryBytes
 	for i, f := range fields {
 		if room <= 0 || i == entryFields {

@@ -20,7 +20,8 @@ type groupView struct {
 	Members        []consumer
 	ConsumerPaging paging
 	Held, Due      []pending
-	MoreHeld       string // address of the next page
+	Jobs           map[string]string // the names of the named jobs in Held and Due, by id
+	MoreHeld       string            // address of the next page
 	Keys           []waitingKey
 	Options        []option
 }
@@ -82,6 +83,7 @@ func groupPage(v *visit) any {
 	slices.SortStableFunc(p.Members, func(a, b consumer) int { return cmp.Compare(b.Pending, a.Pending) })
 	p.Members, p.ConsumerPaging = pageOf(v, "consumers", p.Members)
 	p.readPending(v)
+	p.Jobs = v.jobsOf(key, slices.Concat(p.Held, p.Due))
 	if slices.ContainsFunc(p.Options, func(o option) bool { return o.Source != "default" && slices.Contains(flowOptions, o.Name) }) {
 		for _, row := range v.askIfAllowed(key, "XGROUP", "KEYS", key, name, "COUNT", strconv.Itoa(pageRows)).Elems {
 			why := textOf(at(row, 4))

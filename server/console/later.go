@@ -23,6 +23,7 @@ type laterView struct {
 type schedule struct {
 	Key, Name, Rule, Zone  string
 	NextMS, LastMS, Missed int64
+	Job                    string // the name of the named job that it adds
 }
 
 func laterPage(v *visit) any {
@@ -34,7 +35,7 @@ func laterPage(v *visit) any {
 		for _, row := range v.askIfAllowed(key, "XSCHEDULE", "LIST", key).Elems {
 			p.Schedules = append(p.Schedules, schedule{
 				key, textOf(at(row, 0)), textOf(at(row, 1)), textOf(at(row, 2)),
-				intOf(at(row, 3)), intOf(at(row, 4)), intOf(at(row, 6)),
+				intOf(at(row, 3)), intOf(at(row, 4)), intOf(at(row, 6)), "",
 			})
 		}
 		count := max(pageRows/len(keys), 1)
@@ -50,6 +51,9 @@ func laterPage(v *visit) any {
 	slices.SortStableFunc(p.Delayed, func(a, b *message) int { return cmp.Compare(idTime(a.ID), idTime(b.ID)) })
 	slices.SortStableFunc(p.Schedules, func(a, b schedule) int { return cmp.Compare(a.NextMS, b.NextMS) })
 	p.Schedules, p.Paging = pageOf(v, "page", p.Schedules)
+	for i, s := range p.Schedules {
+		p.Schedules[i].Job = v.scheduledJob(s.Key, s.Name)
+	}
 	return p
 }
 

@@ -23,6 +23,7 @@ const (
 // message is an entry in a list.
 type message struct {
 	Key, ID string
+	Job     string // the name of a named job, whose field is not among Fields
 	Fields  []messageField
 	Cut     bool  // the message has more than Fields shows
 	Bytes   int64 // size of all its fields
@@ -88,6 +89,10 @@ func readMessage(key string, row resp.Value) *message {
 	m.Fields, m.Letter = readFields(at(row, 1))
 	if m.Letter != nil && len(m.Letter.Error) == listBytes {
 		m.Letter.Error = cut(m.Letter.Error, listBytes-len("…")) + "…"
+	}
+	m.Job, m.Fields = splitJob(m.Fields)
+	if len(m.Job) == listBytes {
+		m.Job = cut(m.Job, listBytes-1) + "…"
 	}
 	m.Cut, m.Fields = len(m.Fields) > listFields, m.Fields[:min(len(m.Fields), listFields)]
 	for i, f := range m.Fields {
