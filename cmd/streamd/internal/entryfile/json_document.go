@@ -69,8 +69,12 @@ func (r *jsonReader) wrappedList(e *Entry) string {
 	if r.hasRecordsByKey(e) {
 		return byKey
 	}
+	_, isJob := e.Field("job", nil)
 	for i := 1; i < e.Words(); i += 2 {
 		v := e.Word(i)
+		if isJob && string(e.Word(i-1)) == "data" {
+			continue // the payload of a named job
+		}
 		if 2*len(v) > len(e.Data) && (v[0] == '[' || v[0] == '{') && bytes.Contains(v, []byte("[{")) {
 			return listPath(e.Word(i-1), v)
 		}

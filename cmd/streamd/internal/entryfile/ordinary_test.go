@@ -54,6 +54,8 @@ func TestOrdinaryFiles(t *testing.T) {
 			"not a number like 1,234.50",
 		},
 
+		{`{"job":"bill","data":[{"a":1},{"a":2}]}`, Options{}, `job=bill data=[{"a":1},{"a":2}] |`, ``},
+		{`{"job":"bill","data":{"n":12345678901234567890}}`, Options{}, `job=bill data={"n":12345678901234567890} |`, ``},
 		{`{"n":2,"data":[{"a":1},{"a":2}]}`, Options{}, `n=2 data=[{"a":1},{"a":2}] |`, `jq -c '."data"[]'`},
 		{`{"d":[{"a":1},{"a":2}]} {"d":1}`, Options{}, `d=[{"a":1},{"a":2}] |d=1 |`, ""},
 		{`{"d":[{"a":1},{"a":2}]}`, Options{Format: "objects"}, `d=[{"a":1},{"a":2}] |`, ""},
