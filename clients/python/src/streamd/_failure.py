@@ -1,9 +1,11 @@
 """The text of an exception, which the server keeps with a message and its dead letter."""
 
+import os
 import traceback
 
 _MAX_ERROR = 4096  # the server keeps no more
 _MAX_CAUSES = 5
+_LIBRARY = os.path.dirname(__file__) + os.sep
 
 
 def summary(error: BaseException) -> str:
@@ -19,8 +21,14 @@ def describe(error: BaseException) -> str:
     while len(chain) <= _MAX_CAUSES and (cause := _cause(chain[-1])) is not None and cause not in chain:
         chain.append(cause)
     messages = "\ncaused by ".join(summary(link)[: _MAX_ERROR // len(chain) - 16] for link in chain)
-    stacks = "caused at\n".join("".join(traceback.format_tb(link.__traceback__, -20)) for link in chain)
+    stacks = "caused at\n".join(map(_stack, chain))
     return f"{messages}\n{stacks}"[:_MAX_ERROR].encode(errors="backslashreplace").decode()
+
+
+def _stack(error: BaseException) -> str:
+    """Leaves out the frames of this library, which would push those of the handler out of sight."""
+    frames = traceback.extract_tb(error.__traceback__, -20)
+    return "".join(traceback.format_list([frame for frame in frames if not frame.filename.startswith(_LIBRARY)]))
 
 
 def _cause(error: BaseException) -> BaseException | None:
