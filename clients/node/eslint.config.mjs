@@ -10,6 +10,7 @@ const folder = dirname(fileURLToPath(import.meta.url));
 export default [
   js.configs.recommended,
   { files: ["**/*.js"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
+  { files: ["**/*.mjs"], languageOptions: { globals: globals.nodeBuiltin } },
   // These tests have functions that run in Chromium.
   { files: ["**/{browser,console,pictures}.js"], languageOptions: { globals: globals.browser } },
   ...ts.configs.recommendedTypeChecked.map((config) => ({ ...config, files: ["**/*.ts"] })),
