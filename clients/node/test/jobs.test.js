@@ -60,8 +60,8 @@ scene("jobs: unknown names are retried, and bad payloads are not", async (queue,
 test("jobs: a payload must come back as it was", async () => {
   const job = new Job("j");
   class Order {}
-  const sparse = Array(1);
-  for (const bad of [new Date(), new Map(), new Order(), Buffer.from("a"), /a/, NaN, 1n, nothing, [undefined], sparse]) {
+  const objects = [new Date(), new Map(), new Order(), Buffer.from("a"), /a/];
+  for (const bad of [...objects, NaN, 1n, nothing, [undefined], Array(1)]) {
     await rejects(job.encode(bad), /the job "j" cannot read .* back from JSON: .* a schema/);
     await rejects(job.encode({ a: [{ b: bad }] }), /the job "j" cannot read .* at "/);
   }
