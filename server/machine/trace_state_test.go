@@ -94,6 +94,8 @@ func TestTraceGivesTheState(t *testing.T) {
 		"deleted while it runs":  group + three + read + "XDEL s 1-0; 1-0 running; XACK s g 1-0; 1-0 deleted/done",
 		"deleted before it fails": group + three + read + "XDEL s 1-0; XNACK s g FAIL IDS 1 1-0; 1-0 deleted; SLEEP 1500; " +
 			read + "1-0 deleted",
+		"expired before it fails": group + "XADD s TTL 500ms 1-0 a b; " + read + "SLEEP 500; XNACK s g FAIL IDS 1 1-0; " +
+			"1-0 deleted",
 		"deleted when done":       "XCFGSET s DELETEACKED yes; " + group + three + finish + "1-0 deleted/done",
 		"expired while it runs":   group + "XADD s TTL 500ms 1-0 a b; " + read + "SLEEP 500; 1-0 running; XACK s g 1-0; 1-0 deleted/done",
 		"lost with its consumer":  "XGROUP CREATE s g 0; " + three + read + stop + "1-0 done/unknown",

@@ -251,6 +251,7 @@ func (t *traceWriter) events(id stream.ID, search *eventSearch) {
 			t.finished[string(r.Group)] = true
 		default: // the entry has expired or is gone, so a row must say which consumers still hold it
 			gone = gone || r.Event != stream.Expired
+			t.revived = false
 			maps.DeleteFunc(t.told, func(row [2]string, _ bool) bool { return row[0] == traceDelivered })
 		}
 	}
