@@ -19,6 +19,7 @@ type addOptions struct {
 	unique, debounce bool
 	name             string        // of Unique or Debounce
 	quiet            time.Duration // the wait of Debounce
+	many             bool          // the call is AddMany
 }
 
 // Delay hides the message from workers for d, if d is positive.
@@ -69,6 +70,9 @@ func newAddOptions(options []AddOption) (o addOptions, err error) {
 	return o, err
 }
 
+// tokenIndex is the place of the token of IDMP in the result of command.
+const tokenIndex = 4
+
 func (o *addOptions) command(stream string, p producer, fields Fields) []any {
 	args := []any{"xadd", stream, "IDMP", p.name, p.token}
 	if delay := max(o.delay, o.quiet); delay > 0 {
@@ -93,7 +97,8 @@ func (q *Queue) addError(err error) error { return fmt.Errorf("add to %s: %w", q
 // Add adds a message, and returns its id. If the server is unavailable or its reply is lost, Add
 // retries until ctx ends, for 30 seconds at most, and the server adds the message only once.
 //
-// If Add gives up, the message may have been added. Use [IdempotencyKey] to call it again safely.
+// If Add gives up, [MayExist] reports whether the message may have been added. Use [IdempotencyKey]
+// to call it again safely.
 func (q *Queue) Add(ctx context.Context, fields Fields, options ...AddOption) (id string, err error) {
 	if len(fields) == 0 {
 		return "", q.addError(errNoFields)
@@ -102,20 +107,11 @@ func (q *Queue) Add(ctx context.Context, fields Fields, options ...AddOption) (i
 	if err != nil {
 		return "", q.addError(err)
 	}
-	p := producer{name: o.key}
-	if o.key == "" {
-		p = producers.take()
-		defer producers.put(p, 1)
-	}
-	args := o.command(q.stream, p, fields)
-	err = q.retry(ctx, func(ctx context.Context) (err error) {
-		id, err = q.client.Do(ctx, args...).Text()
-		return err
-	})
+	ids, err := q.add(ctx, []Fields{fields}, o)
 	if err != nil {
-		return "", q.addError(err)
+		return "", err
 	}
-	return id, nil
+	return ids[0], nil
 }
 
 // A pipeline of AddMany ends at the first of these limits.
@@ -138,41 +134,73 @@ func (q *Queue) AddMany(ctx context.Context, messages []Fields, options ...AddOp
 	if o.key != "" || o.name != "" {
 		return ids, q.addError(errors.New("many messages cannot share an IdempotencyKey, Unique or Debounce"))
 	}
-	if i := slices.IndexFunc(messages, func(f Fields) bool { return len(f) == 0 }); i >= 0 {
+	if i := slices.IndexFunc(messages, Fields.isEmpty); i >= 0 {
 		return ids, q.addError(fmt.Errorf("index %d: %w", i, errNoFields))
 	}
-	p := producers.take()
-	defer producers.put(p, len(messages))
-	var commands [][]any
+	if len(messages) == 0 {
+		return ids, nil
+	}
+	o.many = true
+	return q.add(ctx, messages, o)
+}
+
+// add returns an id for each message, also with an error. The id of an unconfirmed one is empty.
+func (q *Queue) add(ctx context.Context, messages []Fields, o addOptions) ([]string, error) {
+	ctx, cancel := q.limit(ctx)
+	defer cancel()
+	if q.addMiddleware != nil {
+		return q.addThroughMiddleware(ctx, messages, o)
+	}
+	return q.send(ctx, messages, o)
+}
+
+// send sends XADD commands until each has a reply. Their tokens make a repeat harmless.
+func (q *Queue) send(ctx context.Context, messages []Fields, o addOptions) ([]string, error) {
+	p := producer{name: o.key}
+	if o.key == "" {
+		p = producers.take()
+	}
+	reuse := o.key == ""
+	defer func() {
+		if reuse {
+			producers.put(p)
+		}
+	}()
+	ids := make([]string, len(messages))
+	x := exchange{gateIndex: tokenIndex, pipelined: o.many}
 	sizeBytes := 0
 	for i, fields := range messages {
-		commands = append(commands, o.command(q.stream, p, fields))
+		x.commands = append(x.commands, o.command(q.stream, p, fields))
 		p.token++
 		sizeBytes += fields.sizeBytes()
 		end := i + 1
-		if end < len(messages) && len(commands) < maxPipelineMessages && sizeBytes < maxPipelineBytes {
+		if end < len(messages) && len(x.commands) < maxPipelineMessages && sizeBytes < maxPipelineBytes {
 			continue
 		}
-		if err := q.addAll(ctx, commands, ids[end-len(commands):end]); err != nil {
-			return ids, q.addError(err)
+		x.ids = ids[end-len(x.commands) : end]
+		_, unanswered, err := q.retry(ctx, x, addVerdicts)
+		// An unanswered try may still arrive, and further tokens would make the stream forget its own.
+		reuse = reuse && !unanswered
+		if err != nil {
+			return ids, q.addError(aboutTheRest(err, ids))
 		}
-		commands = nil
+		x.commands = nil
 		sizeBytes = 0
 	}
 	return ids, nil
 }
 
-// addAll sends XADD commands until ids has the reply to each. Their tokens make a repeat harmless.
-func (q *Queue) addAll(ctx context.Context, commands [][]any, ids []string) error {
-	return q.retry(ctx, func(ctx context.Context) error {
-		replies := pipeline(ctx, q.client, commands)
-		for i, reply := range replies {
-			if reply.Err() == nil {
-				ids[i] = as[string](reply.Val())
-			}
-		}
-		return firstError(replies)
-	})
+// aboutTheRest limits the verdict of an error to the messages without an id, if others have one.
+func aboutTheRest(err error, ids []string) error {
+	if !slices.ContainsFunc(ids, func(id string) bool { return id != "" }) {
+		return err
+	}
+	doubt, ok := errors.AsType[*doubtError](err)
+	if !ok {
+		doubt = &doubtError{error: err, verdict: addVerdicts.no}
+	}
+	doubt.verdict = "apart from the messages with an id, " + doubt.verdict
+	return doubt
 }
 
 // producer has the arguments of IDMP. A stream remembers only the last tokens of each producer, so
@@ -202,9 +230,9 @@ func (pool *producerPool) take() producer {
 	return p
 }
 
-// put takes back a producer as take returned it, after the caller has used so many tokens.
-func (pool *producerPool) put(p producer, used int) {
+// put takes back a producer whose token is unused.
+func (pool *producerPool) put(p producer) {
 	pool.mu.Lock()
 	defer pool.mu.Unlock()
-	pool.idle = append(pool.idle, producer{p.name, p.token + uint64(used)})
+	pool.idle = append(pool.idle, p)
 }

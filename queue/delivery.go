@@ -14,6 +14,8 @@ type delivery struct {
 	source      *source
 	id, receipt string
 	attempt     int
+	last        bool            // attempt has reached MAXDELIVER
+	words       []any           // the names and values of the fields
 	ctx         context.Context // the handler's context
 	cancel      context.CancelCauseFunc
 
@@ -30,7 +32,21 @@ type delivery struct {
 	outcome
 }
 
-func (d *delivery) log() *slog.Logger { return d.source.log.With("id", d.id, "attempt", d.attempt) }
+func (d *delivery) log() *slog.Logger {
+	log := d.source.log.With("id", d.id, "attempt", d.attempt)
+	if name := d.fields()[jobField]; name != "" { // the handler may be changing its own fields
+		return log.With("job", name)
+	}
+	return log
+}
+
+func (d *delivery) fields() Fields {
+	fields := make(Fields, len(d.words)/2)
+	for words := d.words; len(words) > 1; words = words[2:] {
+		fields[as[string](words[0])] = as[string](words[1])
+	}
+	return fields
+}
 
 func (d *delivery) hasResult() bool { return d.verb == acknowledge && d.message.result != nil }
 
@@ -71,26 +87,44 @@ type outcome struct {
 	verb  string
 	delay time.Duration // until the next delivery; 0: as the server decides
 	text  string        // the handler's error
+	death error         // the error that makes a dead letter; nil: none
 }
 
 // outcomeOf interprets the error of a handler, and logs a failure.
 func (d *delivery) outcomeOf(err error) outcome {
-	if err == nil {
+	decision := d.decide(err)
+	switch {
+	case decision == Done:
 		return outcome{verb: acknowledge}
-	}
-	if cause := context.Cause(d.ctx); errors.Is(cause, ErrStopped) || errors.Is(cause, ErrLost) {
+	case decision == Postponed && d.givenUp():
 		return outcome{verb: giveBack}
-	}
-	if later, ok := errors.AsType[laterError](err); ok {
+	case decision == Postponed:
+		later, _ := errors.AsType[laterError](err)
 		return outcome{verb: giveBack, delay: time.Duration(later)}
 	}
-	text := err.Error()
-	text = text[:min(len(text), maxErrorBytes)]
-	d.log().Warn("message failed", "error", err)
-	if _, ok := errors.AsType[permanentError](err); ok {
-		return outcome{verb: deadLetter, text: text}
+	o := outcome{verb: deadLetter, text: errorText(err)}
+	d.log().WarnContext(d.ctx, "message failed", "error", err)
+	if decision == Dead {
+		o.death = err
 	}
-	return outcome{verb: failAttempt, delay: d.source.config.Load().retryDelay(d.attempt), text: text}
+	if !isPermanent(err) { // the server counts the attempts, because MAXDELIVER may have changed
+		o.verb = failAttempt
+		o.delay = d.source.config.Load().retryDelay(d.attempt)
+	}
+	return o
+}
+
+func errorText(err error) string {
+	text := err.Error()
+	return text[:min(len(text), maxErrorBytes)]
+}
+
+// setOutcome sets the outcome that counts, and logs a death.
+func (d *delivery) setOutcome(o outcome) {
+	if o.death != nil {
+		d.log().ErrorContext(context.WithoutCancel(d.ctx), "message is dead", "error", o.death)
+	}
+	d.outcome = o
 }
 
 // batchesBySource has a batch for each stream, because a command names only one.

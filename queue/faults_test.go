@@ -58,14 +58,17 @@ func TestStuckHandlers(t *testing.T) {
 	suite.Long(t, "the worker waits for the handlers")
 	r := newRig(t, redis.Options{})
 	r.add("hangs", "good", "hangs", "unread")
+	var probe queue.Probe
 	stop, ended := r.start(func(_ context.Context, m *queue.Message) error {
 		if m.Fields["name"] == "hangs" {
 			<-r.ctx.Done()
 		}
 		return nil
-	}, queue.Timeout(time.Millisecond), queue.MaxStuck(1), queue.Attempts(1))
+	}, queue.Timeout(time.Millisecond), queue.MaxStuck(1), queue.Attempts(1), queue.Report(&probe))
 	defer stop()
+	r.until("the probe", func() bool { return probe.Health().Stuck == 1 && probe.Health().Running == 1 })
 	r.wantError(<-ended, "too many stuck handlers: 2")
+	r.want("deaths", r.logged("message is dead"), "2")
 	r.want("logged, dead, left", []any{r.logged("handler is stuck"), r.do("XLEN", "{s}:dead"), r.rest()}, "[2 2 [unread1]]")
 }
 

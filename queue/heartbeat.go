@@ -52,6 +52,7 @@ func (w *worker) heartbeat(ctx context.Context, l *link) error {
 	} else if err != nil {
 		return err
 	}
+	w.answeredAt.Store(int64(w.uptime()))
 	for i, s := range w.sources {
 		if err := s.adopt(ctx, l, parseGroupConfig(configs[i].Val())); err != nil {
 			return w.errorOf(s, err)

@@ -33,8 +33,10 @@ func (q *Queue) AddJSON(ctx context.Context, v any, options ...AddOption) (id st
 
 // JSON decodes the field "data" into the value that v points to. If the field is missing or does
 // not fit, the error is [Permanent].
-func (m *Message) JSON(v any) error {
-	text, ok := m.Fields[jsonField]
+func (m *Message) JSON(v any) error { return decodeJSON(m.Fields, v) }
+
+func decodeJSON(fields Fields, v any) error {
+	text, ok := fields[jsonField]
 	if !ok {
 		return Permanent(errors.New("the field data is missing"))
 	}

@@ -29,6 +29,7 @@ const (
 type link struct {
 	w       *worker
 	private *redis.Client // nil: not connected
+	node    *redis.Client // the node of a cluster whose options private has
 	timeout time.Duration // for a whole round trip, with dial and login; 0: none
 	server  atomic.Value  // the address of the last connection, as a string
 }
@@ -46,6 +47,7 @@ func (l *link) client(ctx context.Context) (redis.UniversalClient, error) {
 		if err != nil {
 			return nil, err
 		}
+		l.node = leader
 		o = *leader.Options()
 	case interface{ Options() *redis.Options }:
 		o = *c.Options() // with Sentinel, its Dialer finds the leader
@@ -76,6 +78,21 @@ func (l *link) send(ctx context.Context, commands [][]any) ([]*redis.Cmd, error)
 	if err != nil {
 		return nil, err
 	}
+	private := l.private
+	watch := l.w.watchLeader(l.node, func() { _ = private.Close() }) // this ends the wait for a reply
+	replies, err := l.roundTrip(ctx, c, commands)
+	if watch.stop() {
+		l.close()
+		for _, reply := range replies {
+			if reply.Err() != nil && code(reply.Err()) == "" {
+				reply.SetErr(errLeaderReplaced)
+			}
+		}
+	}
+	return replies, err
+}
+
+func (l *link) roundTrip(ctx context.Context, c redis.UniversalClient, commands [][]any) (_ []*redis.Cmd, err error) {
 	if l.timeout == 0 {
 		return pipeline(ctx, c, commands), nil
 	}

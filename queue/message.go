@@ -14,7 +14,7 @@ import (
 // ctx has the values of the context of [Queue.Work]. When it ends, [context.Cause] is [ErrLost],
 // [ErrStopped], or [context.DeadlineExceeded] for the [Timeout].
 //
-// Middleware is a function that takes a Handler and returns one.
+// A [Router] is a handler for named jobs, and [Use] wraps a handler in [Middleware].
 type Handler func(ctx context.Context, m *Message) error
 
 // These errors are the causes with which the context of a [Handler] ends.
@@ -33,6 +33,10 @@ type Message struct {
 	Attempt int    // 1 for the first delivery
 	Stream  string // the queue's stream, or one of [LowerPriority]
 
+	// LastAttempt is true if a failure makes a dead letter, because Attempt has reached MAXDELIVER.
+	LastAttempt bool
+
+	delivery     *delivery // nil outside a worker
 	resultStream string
 	result       []any // the last arguments of XADD; nil: no result
 }

@@ -22,11 +22,13 @@ type workOptions struct {
 	keep                                *time.Duration
 	attempts, maxStuck                  *int
 	log                                 *slog.Logger
+	probe                               *Probe
 }
 
 type workLists struct {
-	streams []string // the most urgent first
-	backoff []time.Duration
+	streams    []string // the most urgent first
+	backoff    []time.Duration
+	middleware []Middleware
 }
 
 // Concurrency lets n handlers run at once. The default is 1. A worker never has more than n
@@ -91,8 +93,8 @@ func StopTimeout(d time.Duration) WorkOption { return func(o *workOptions) { o.s
 // context ends first.
 func UntilEmpty() WorkOption { return func(o *workOptions) { o.untilEmpty = true } }
 
-// Logger receives failed attempts, lost deliveries, outages and changes of options. The
-// default is [slog.Default].
+// Logger receives failed attempts, dead messages, lost deliveries, outages and changes of options.
+// The default is [slog.Default].
 func Logger(log *slog.Logger) WorkOption { return func(o *workOptions) { o.log = log } }
 
 // The server's limits for options.
@@ -113,6 +115,7 @@ func newWorkOptions(stream string, options []WorkOption) workOptions {
 		set(&o)
 	}
 	o.log = cmp.Or(o.log, slog.Default())
+	o.probe = cmp.Or(o.probe, &Probe{})
 	o.maxStuck = cmp.Or(o.maxStuck, new(max(o.concurrency, 10)))
 	return o
 }

@@ -3,8 +3,6 @@ package queue
 import (
 	"context"
 	"errors"
-	"fmt"
-	"runtime/debug"
 )
 
 // maxReadBytes bounds a reply, whose messages get no heartbeats until all have arrived. A larger
@@ -76,16 +74,19 @@ func (w *worker) start(reply any) (n int) {
 	values := context.WithoutCancel(w.reading)
 	now := w.uptime()
 	for _, s := range w.sources {
+		attempts := s.config.Load().attempts
 		for _, entry := range entriesOf(reply, s.stream) {
 			var parts [4]any
 			copy(parts[:], as[[]any](entry))
 			d := &delivery{source: s, id: as[string](parts[0]), attempt: int(as[int64](parts[2])), receipt: as[string](parts[3])}
+			d.words = as[[]any](parts[1])
+			d.last = attempts > 0 && d.attempt >= attempts
 			d.confirmedAt.Store(int64(now))
 			w.admit(values, d)
 			if w.reading.Err() != nil {
 				w.finish(d, outcome{verb: giveBack})
 			} else {
-				go w.handle(d, as[[]any](parts[1]))
+				go w.handle(d)
 			}
 			n++
 		}
@@ -116,15 +117,19 @@ func (w *worker) admit(values context.Context, d *delivery) {
 
 var errGoexit = errors.New("the handler called runtime.Goexit")
 
-func (w *worker) handle(d *delivery, words []any) {
-	d.message = Message{ID: d.id, Stream: d.source.stream, Attempt: d.attempt, Fields: make(Fields, len(words)/2)}
-	for ; len(words) > 1; words = words[2:] {
-		d.message.Fields[as[string](words[0])] = as[string](words[1])
+func (w *worker) handle(d *delivery) {
+	d.message = Message{
+		ID:          d.id,
+		Stream:      d.source.stream,
+		Attempt:     d.attempt,
+		LastAttempt: d.last,
+		Fields:      d.fields(),
+		delivery:    d,
 	}
 	var o outcome
 	defer func() {
 		if p := recover(); p != nil {
-			o = d.outcomeOf(fmt.Errorf("panic: %v\n%s", p, debug.Stack()))
+			o = d.outcomeOf(panicError(p))
 		} else if o.verb == "" {
 			o = d.outcomeOf(errGoexit)
 		}

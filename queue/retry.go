@@ -40,6 +40,7 @@ func (q *Queue) awaitRetry(ctx context.Context, failures int) bool {
 	if cluster, ok := q.client.(clusterClient); ok {
 		cluster.ReloadState(ctx) // by itself go-redis looks for a new leader once a minute
 	}
+	q.searchLeader()
 	pause := 10 * time.Millisecond << min(failures, 4)
 	if failures > 25 { // longer than a failover
 		pause = 500 * time.Millisecond
@@ -54,45 +55,6 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	case <-time.After(d):
 	}
 	return ctx.Err() == nil
-}
-
-// retryTimeout is well below the default IDMP-DURATION, after which a retry would add a duplicate.
-const retryTimeout = 30 * time.Second
-
-// retry repeats the request of a producer until it succeeds or its error is not retryable, for
-// retryTimeout at most.
-func (q *Queue) retry(ctx context.Context, request func(context.Context) error) error {
-	if q.err != nil {
-		return q.err
-	}
-	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
-	defer cancel()
-	var last error // the last failure that the end of ctx did not cause
-	for failures := 0; ; failures++ {
-		err := request(ctx)
-		if !q.retryable(err) {
-			return err
-		}
-		if !errors.Is(err, ctx.Err()) {
-			last = explainNoLeader(err)
-		}
-		if !q.awaitRetry(ctx, failures) {
-			return errors.Join(ctx.Err(), last)
-		}
-	}
-}
-
-// do sends a command that may safely run twice through the caller's client. A cluster client needs
-// the index of the key in args.
-func (q *Queue) do(ctx context.Context, keyIndex int8, args ...any) (reply any, err error) {
-	err = q.retry(ctx, func(ctx context.Context) error {
-		cmd := redis.NewCmd(ctx, args...)
-		cmd.SetFirstKeyPos(keyIndex)
-		err := q.client.Process(ctx, cmd)
-		reply = cmd.Val()
-		return err
-	})
-	return reply, err
 }
 
 // explainNoLeader replaces an error of go-redis that calls the Sentinels unreachable although one

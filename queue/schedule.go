@@ -48,7 +48,7 @@ func (q *Queue) Schedule(
 	if o.noOverlap {
 		args = append(args, "OVERLAP", "no")
 	}
-	reply, err := q.do(ctx, 2, fields.appendTo(args)...)
+	reply, err := q.do(ctx, writeVerdicts, 2, fields.appendTo(args)...)
 	if err != nil {
 		return next, fmt.Errorf("schedule %q in %s: %w", name, q.stream, err)
 	}
@@ -57,7 +57,7 @@ func (q *Queue) Schedule(
 
 // Unschedule deletes a schedule, and reports whether it found one. It retries as [Queue.Add] does.
 func (q *Queue) Unschedule(ctx context.Context, name string) (bool, error) {
-	reply, err := q.do(ctx, 2, "xschedule", "del", q.stream, name)
+	reply, err := q.do(ctx, writeVerdicts, 2, "xschedule", "del", q.stream, name)
 	if err != nil && !redis.HasErrorPrefix(err, "no such key") {
 		return false, fmt.Errorf("unschedule %q in %s: %w", name, q.stream, err)
 	}

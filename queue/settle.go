@@ -15,7 +15,7 @@ const resultRetryInterval = 250 * time.Millisecond
 func (w *worker) finish(d *delivery, o outcome) {
 	if !d.done.Swap(true) {
 		d.cancel(nil)
-		d.outcome = o
+		d.setOutcome(o)
 		w.finished.put(d)
 	}
 }
@@ -164,11 +164,15 @@ func (w *worker) fallBack(d *delivery, err error) bool {
 			w.fail(err)
 			err = Later(0)
 		}
-		d.outcome = d.outcomeOf(err)
+		d.setOutcome(d.outcomeOf(err))
 	case d.delay > 0 && d.refusedAt > 0: // the ResultTimeout exceeds the server's longest delay
 		d.delay = 0
 	case d.delay > 0 && code == "ERR":
-		d.outcome = outcome{verb: failAttempt, text: cmp.Or(d.text, err.Error())}
+		o := outcome{verb: failAttempt, text: cmp.Or(d.text, err.Error())}
+		if d.last && d.death == nil {
+			o.death = err
+		}
+		d.setOutcome(o)
 	default:
 		return false
 	}

@@ -27,6 +27,7 @@ func (dog *watchdog) run(ctx context.Context) {
 				d.lose("the server was unreachable, or the process was paused or blocked")
 			}
 		}
+		w.stuck.Store(int64(len(dog.stuck)))
 	}
 }
 

@@ -32,6 +32,8 @@ type worker struct {
 	stopTimedOut atomic.Bool     // the StopTimeout is over
 	offline      atomic.Bool     // the log has reported an outage, and not its end
 	failedAt     atomic.Int64    // the uptime at which a request last failed
+	answeredAt   atomic.Int64    // the uptime at the end of the join, or of the last heartbeat
+	stuck        atomic.Int64    // the number of stuck handlers
 }
 
 // Work calls handler for the messages of a consumer group until ctx ends. Workers of one group
@@ -48,11 +50,24 @@ type worker struct {
 //
 // Work opens three connections with the options of the client, outside its pool and its hooks.
 func (q *Queue) Work(ctx context.Context, group string, handler Handler, options ...WorkOption) error {
+	o := newWorkOptions(q.stream, options)
+	if err := o.probe.claim(); err != nil {
+		return err
+	}
+	err := q.work(ctx, group, handler, o)
+	o.probe.release(err)
+	return err
+}
+
+func (q *Queue) work(ctx context.Context, group string, handler Handler, o workOptions) error {
 	if q.err != nil {
 		return q.err
 	}
-	o := newWorkOptions(q.stream, options)
 	if err := o.check(handler); err != nil {
+		return err
+	}
+	handler, err := wrap(handler, o.middleware)
+	if err != nil {
 		return err
 	}
 	host, _ := os.Hostname() // the name is unique without it
@@ -79,6 +94,7 @@ func (w *worker) run(ctx context.Context) error {
 	failed, fail := context.WithCancelCause(context.Background()) // keeps the first error
 	defer fail(nil)
 	w.reading, w.fail = reading, func(err error) { fail(err); stopReading() }
+	w.probe.watch(w)
 	l := &link{w: w}
 	defer l.close()
 	if err := w.join(ctx, l); err != nil {
@@ -131,6 +147,7 @@ func (w *worker) join(ctx context.Context, l *link) error {
 			return w.errorOf(s, err)
 		}
 	}
+	w.answeredAt.Store(int64(w.uptime()))
 	w.log.Info("worker started", "server", as[string](l.server.Load()), "concurrency", w.concurrency)
 	return nil
 }
