@@ -20,8 +20,14 @@ type backlogLoad struct {
 	flags           []string
 }
 
+func (l backlogLoad) with(flag string) backlogLoad {
+	l.flags = append(slices.Clone(l.flags), flag)
+	return l
+}
+
 // BenchmarkLibraries compares the workers in clients/ on streamd with BullMQ and Celery on the
-// redis-server in PATH. They take turns, one round with each loop:
+// redis-server in PATH, and with themselves when they have named jobs and one middleware. They take
+// turns, one round with each loop:
 //
 //	go test -C tests/integration/clients -run xxx -bench Libraries -benchtime 5x
 func BenchmarkLibraries(b *testing.B) {
@@ -34,24 +40,32 @@ func BenchmarkLibraries(b *testing.B) {
 	}
 	celery := backlogLoad{kit.DebianPython, "../python/jobsbench.py", 3000, []string{"--concurrency=50"}}
 	bullMQ := backlogLoad{"node", "../node/jobsbench.js", 15_000, nil}
+	node := backlogLoad{"node", "../node/workerbench.js", 60_000, nil}
+	threads := backlogLoad{kit.DebianPython, "../python/workerbench.py", 30_000, nil}
+	asyncio := threads.with("asyncio")
+	redisServer := kit.Tool(b, "redis-server")
 	for _, c := range []struct {
 		name         string
 		ours, theirs backlogLoad
+		theirServer  string
 		bar          float64
 	}{
-		{"node", backlogLoad{"node", "../node/workerbench.js", 60_000, nil}, bullMQ, 2},
-		{"threads", backlogLoad{kit.DebianPython, "../python/workerbench.py", 30_000, nil}, celery, 5},
-		{"asyncio", backlogLoad{kit.DebianPython, "../python/workerbench.py", 30_000, []string{"asyncio"}}, celery, 5},
+		{"node", node, bullMQ, redisServer, 2},
+		{"threads", threads, celery, redisServer, 5},
+		{"asyncio", asyncio, celery, redisServer, 5},
+		{"named-node", node.with("named"), node, kit.PlainBinary, 0.85},
+		{"named-threads", threads.with("named"), threads, kit.PlainBinary, 0.85},
+		{"named-asyncio", asyncio.with("named"), asyncio, kit.PlainBinary, 0.85},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			var ours, theirs []bench.Result
 			for b.Loop() {
 				ours = append(ours, c.ours.workOff(b, kit.PlainBinary))
-				theirs = append(theirs, c.theirs.workOff(b, kit.Tool(b, "redis-server")))
+				theirs = append(theirs, c.theirs.workOff(b, c.theirServer))
 			}
 			all := bench.Summarize([][]bench.Result{ours, theirs})
 			ratio := all.Ratios.Throughput
-			b.Logf("%.0f jobs/s against %.0f: %.1f (%.1f…%.1f) times as many",
+			b.Logf("%.0f jobs/s against %.0f: %.2f (%.2f…%.2f) times as many",
 				all.Medians[0].OpsPerSec, all.Medians[1].OpsPerSec, ratio.Median, ratio.Low, ratio.High)
 			if ratio.Median < c.bar {
 				b.Errorf("the target is %v", c.bar)
@@ -69,7 +83,8 @@ func (l backlogLoad) workOff(b *testing.B, serverPath string) bench.Result {
 	program := kit.Must[bench.Program](b)(bench.Identify(ctx, serverPath))
 	server := kit.Must[*bench.Server](b)(host.Start(ctx, bench.Launch{Program: program, Durability: bench.EverySec}))
 	jobs := strconv.Itoa(l.jobs)
-	if out, err := exec.CommandContext(ctx, l.program, l.script, server.Addr, "add", jobs).CombinedOutput(); err != nil {
+	add := append([]string{l.script, server.Addr, "add", jobs}, l.flags...)
+	if out, err := exec.CommandContext(ctx, l.program, add...).CombinedOutput(); err != nil {
 		b.Fatalf("%v\n%s", err, out)
 	}
 	worker := startTalker(ctx, b, slices.Concat([]string{l.program, l.script, server.Addr, "work", jobs}, l.flags)...)

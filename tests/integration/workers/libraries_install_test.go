@@ -1,7 +1,6 @@
 package workers
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -29,47 +28,83 @@ func TestFreshLibraryProjects(t *testing.T) {
 	runInProject(t, clone, `git init -q; git add .; git -c user.name=a -c user.email=a@example.com commit -qm all
 		make clients`)
 
-	for _, c := range []struct{ page, setup, run, suffix string }{
-		{"python", "python3 -m venv --system-site-packages env; . env/bin/activate", "env/bin/python -u", ".py"},
-		{"node", "npm init --yes", "node", ".mjs"},
+	mypy := kit.Tool(t, filepath.Join(filepath.Dir(newPython), "mypy"))
+	for _, c := range []freshProject{
+		{
+			page:  "python",
+			setup: "python3 -m venv --system-site-packages env; . env/bin/activate",
+			file:  "bill.py",
+			// Debian's redis-py has no types.
+			check: mypy + " --strict --ignore-missing-imports --python-executable env/bin/python bill.py",
+			run:   "env/bin/python -u bill.py",
+		},
+		{
+			page:  "node",
+			setup: "npm init --yes; npm install typescript@6 @types/node@18",
+			file:  "bill.mts",
+			check: "npx tsc --strict --skipLibCheck --module nodenext --types node bill.mts",
+			run:   "node bill.mjs",
+		},
 	} {
 		page := strings.ReplaceAll(kit.ReadText(t, "../../../docs/"+c.page+".md"), "/src/streamd", clone)
 		installs := regexp.MustCompile(`(?m)^    \w+ install .*`).FindAllString(page, -1)
-		programs := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page, -1)
-		if len(installs) == 0 || len(programs) < 2 {
-			t.Fatalf("%s.md lacks the installation, the producer or the worker", c.page)
+		programs := manualPrograms(page)
+		if len(installs) == 0 || len(programs) == 0 {
+			t.Fatalf("%s.md lacks the installation or the program", c.page)
 		}
 		for _, install := range installs {
 			dir := t.TempDir()
-			addr := kit.StartTCP(t, kit.PlainBinary).Addr
 			runInProject(t, dir, c.setup+"\n"+install)
-			var runs []string // the producer, and then the workers
-			for i, program := range programs {
-				file := fmt.Sprint(dir, "/program", i, c.suffix)
-				writeManualProgram(t, file, program[1], addr)
-				runs = append(runs, "exec "+c.run+" "+file)
-			}
-			for _, run := range runs[1:] {
-				runInProject(t, dir, runs[0])
-				worker := startInProject(t, dir, run)
-				kit.Until(t, "the job of "+run, func() bool { return strings.Contains(worker.Log.String(), "billed 1990") })
-				_ = worker.Process.Signal(syscall.SIGTERM)
-				kit.Equal(t, "the end of "+run, worker.Wait(), nil)
+			for _, program := range programs {
+				c.try(t, dir, program)
 			}
 		}
 	}
 }
 
+// TestReadmeProgram: the README has the program that TestFreshLibraryProjects runs.
+func TestReadmeProgram(t *testing.T) {
+	program := manualPrograms(kit.ReadText(t, "../../../docs/python.md"))[0]
+	if !strings.Contains(kit.ReadText(t, "../../../README.md"), program) {
+		t.Errorf("the README lacks:\n%s", program)
+	}
+}
+
 const debianWheels = "/usr/share/python-wheels"
 
-func writeManualProgram(t *testing.T, file, text, addr string) {
+// freshProject has the shell commands for the programs of a page.
+type freshProject struct{ page, setup, file, check, run string }
+
+func manualPrograms(page string) (programs []string) {
+	for _, match := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page, -1) {
+		programs = append(programs, match[1])
+	}
+	return programs
+}
+
+// try checks that a wrong payload fails the type checker, and that the right one is billed.
+func (c freshProject) try(t *testing.T, dir, program string) {
 	const usual = "127.0.0.1:6379"
-	if strings.Count(text, "\n") > 10 || !strings.Contains(text, usual) {
-		t.Fatalf("want at most ten lines, with the address %s:\n%s", usual, text)
+	if strings.Count(program, "\n") > 15 || !strings.Contains(program, usual) {
+		t.Fatalf("want at most fifteen lines, with the address %s:\n%s", usual, program)
 	}
-	if err := os.WriteFile(file, []byte(strings.ReplaceAll(text, usual, addr)), 0o600); err != nil {
-		t.Fatal(err)
+	program = strings.ReplaceAll(program, usual, kit.StartTCP(t, kit.PlainBinary).Addr)
+	write := func(text string) {
+		if err := os.WriteFile(filepath.Join(dir, c.file), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
+	write(strings.Replace(program, "1990", `"1990"`, 1))
+	wrong := startInProject(t, dir, c.check)
+	if err := wrong.Wait(); err == nil || !strings.Contains(wrong.Log.String(), "str") {
+		t.Errorf("%s takes a text for a number: %v\n%s", c.check, err, wrong.Log)
+	}
+	write(program)
+	runInProject(t, dir, c.check)
+	worker := startInProject(t, dir, "exec "+c.run)
+	worker.Until("the job is billed", func() bool { return strings.Contains(worker.Log.String(), "billed 1990") })
+	_ = worker.Process.Signal(syscall.SIGTERM)
+	kit.Equal(t, "the end of "+c.run, worker.Wait(), nil)
 }
 
 // startInProject starts a script with the user's HOME, which has the settings and cache of npm.
