@@ -33,12 +33,12 @@ func askSentinels(o *redis.Options) {
 			_ = conn.Close() // nothing was sent
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), minSilence)
-	defer cancel()
+	first, giveUp := context.WithTimeout(context.Background(), maxSilence)
+	defer giveUp()
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		dial(ctx)
+		dial(first)
 	}()
 	cancelled := cancelledContext()
 	for silent := false; !silent; {
@@ -52,8 +52,11 @@ func askSentinels(o *redis.Options) {
 		dial(cancelled)
 		silent = time.Since(began) < sentinelTimeout/5
 	}
+	giveUp()
 	dial(silentSentinel{cancelled})
-	dial(ctx)
+	second, cancel := context.WithTimeout(context.Background(), maxSilence)
+	defer cancel()
+	dial(second)
 }
 
 func cancelledContext() context.Context {
