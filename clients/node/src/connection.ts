@@ -46,10 +46,7 @@ export class Connection {
   constructor(options: RedisOptions) {
     this.#redis = new Redis({ ...options, ...OWN_OPTIONS });
     this.#redis.on("error", (error) => this.close(error)).on("end", () => this.close());
-    this.#ready = this.#redis.connect().then(
-      () => void this.#redis.stream.unref(),
-      (error: Error) => this.close(error),
-    );
+    this.#ready = this.#connect().catch((error: Error) => this.close(error));
   }
 
   get address(): string {
@@ -91,6 +88,13 @@ export class Connection {
     this.failure = cause;
     this.#redis.disconnect();
     for (const fail of this.#requests) fail(cause);
+  }
+
+  async #connect(): Promise<void> {
+    await this.#redis.connect();
+    // ioredis 5.4 has not waited for AUTH and SELECT. If they fail, commands would run without them.
+    if (this.#redis.commandQueue.length) await this.#redis.ping().catch(() => {});
+    this.#redis.stream.unref();
   }
 
   #write(commands: Command[]): Promise<unknown[]> {

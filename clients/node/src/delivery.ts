@@ -1,4 +1,3 @@
-import type { AsyncResource } from "node:async_hooks";
 import { Report } from "./errors";
 import type { Details, Group } from "./group";
 import { type Later, leavesOf, Message, Permanent } from "./message";
@@ -33,8 +32,6 @@ export class Delivery {
   lost = false;
   cancelledBy?: keyof typeof REASONS;
   outcome?: Outcome;
-  /** The asynchronous context that middleware gave the handler. Records about the message get it too. */
-  context?: AsyncResource;
   #deathLogged = false;
 
   constructor(
@@ -48,9 +45,9 @@ export class Delivery {
   }
 
   log(level: keyof Logger, event: string, details?: Details, error?: Error): void {
-    const { id, attempt, name } = this.message;
+    const { id, attempt, name, context } = this.message;
     const write = () => this.group.log(level, event, { id, attempt, ...(name && { job: name }), ...details }, error);
-    if (this.context) this.context.runInAsyncScope(write);
+    if (context) context.runInAsyncScope(write);
     else write();
   }
 

@@ -1,4 +1,5 @@
 // The types that a handler uses.
+import type { AsyncResource } from "node:async_hooks";
 import { types } from "node:util";
 import { membersOf } from "./errors";
 import { isSchema, type StandardSchema, validate } from "./schema";
@@ -77,6 +78,8 @@ export class Message<T = unknown> {
   result?: { stream: string; words: Word[] };
   /** @internal A stop or a loss has cancelled the handler, so a failure does not count. */
   recalled?: boolean;
+  /** @internal The asynchronous context that middleware gave the handler. The log gets it too. */
+  context?: AsyncResource;
   readonly #words: (string | Buffer)[];
   #aborter?: AbortController; // costs more than the rest of a message, so it is made on demand
 

@@ -1,11 +1,10 @@
-import { AsyncResource } from "node:async_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { types } from "node:util";
 import { Delivery, DONE, type Entry, GIVE_BACK } from "./delivery";
 import type { Group } from "./group";
 import type { Heartbeats } from "./heartbeat";
 import { type Link, Retrier } from "./link";
-import { checkHandler, GENERATOR, type Handler, type Message } from "./message";
+import { checkHandler, GENERATOR, type Handler } from "./message";
 import { aroundHandler } from "./middleware";
 import type { Settler } from "./settler";
 import { type State, TICK } from "./state";
@@ -17,15 +16,17 @@ export class Reader {
   active = true;
   emptied = false;
   readonly #server: Retrier;
+  readonly #handler: Handler;
 
   constructor(
     private readonly state: State,
     link: Link,
-    private readonly handler: Handler,
+    handler: Handler,
     private readonly settler: Settler,
     private readonly heartbeats: Heartbeats,
   ) {
     checkHandler(handler);
+    this.#handler = aroundHandler(state.settings.middleware, handler);
     this.#server = new Retrier(link, { giveUp: () => state.stopping, observe: state.observe, waitsForMemory: true });
   }
 
@@ -90,7 +91,7 @@ export class Reader {
   }
 
   async #handle(delivery: Delivery): Promise<void> {
-    const handler = this.#handlerOf(delivery);
+    const handler = this.#handler;
     let outcome = DONE;
     delivery.startedAt = performance.now();
     this.state.running++;
@@ -107,15 +108,5 @@ export class Reader {
     }
     this.state.stuck.delete(delivery);
     if (!delivery.outcome) this.settler.finish(delivery, outcome);
-  }
-
-  #handlerOf(delivery: Delivery): Handler {
-    const { handler } = this;
-    const { middleware } = this.state.settings;
-    if (!middleware.length) return handler;
-    return aroundHandler(middleware, (m: Message) => {
-      delivery.context = new AsyncResource("streamd");
-      return handler(m);
-    });
   }
 }

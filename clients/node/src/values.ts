@@ -66,9 +66,15 @@ export function jsonFields(value: unknown): { data: string } {
 /** Makes an object of a reply with names and values. */
 export function pairs(reply: unknown): Record<string, string> {
   const list = reply as Word[];
-  const entries: [string, string][] = [];
-  for (let i = 0; i < list.length; i += 2) entries.push([list[i].toString(), list[i + 1]?.toString() ?? ""]);
-  return Object.fromEntries(entries);
+  const object: Record<string, string> = {};
+  for (let i = 0; i < list.length; i += 2) {
+    const name = list[i].toString();
+    const value = list[i + 1]?.toString() ?? "";
+    // An assignment is several times as fast as Object.fromEntries, but would drop this one name.
+    if (name !== "__proto__") object[name] = value;
+    else Object.defineProperty(object, name, { value, enumerable: true, writable: true, configurable: true });
+  }
+  return object;
 }
 
 /** Quotes a name for the prompt of redis-cli. A shell reads it the same way, unless it needs escapes. */

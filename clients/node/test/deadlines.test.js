@@ -16,10 +16,13 @@ async function unavailable(call, mayExist, ending) {
   return /** @type {any} */ (error);
 }
 
+/** Returns a client that logs in, so that it waits for the server before it sends a command. */
+const withLogin = (url) => lazy(url, { username: "default", password: "any" });
+
 /** Returns a queue that has connected through a proxy, and added one message. */
 async function connected(stream, options) {
   const proxy = await Proxy.start();
-  const queue = new Queue(lazy(proxy.url), stream, options);
+  const queue = new Queue(withLogin(proxy.url), stream, options);
   await queue.add({ n: 0 }, LONG);
   return { proxy, queue };
 }
@@ -57,7 +60,7 @@ scene("deadline: a frozen server", async ({ stream }) => {
 
 scene("deadline: nothing is sent afterwards", async ({ stream }, ask) => {
   const proxy = await Proxy.start();
-  const queue = new Queue(lazy(proxy.url), stream);
+  const queue = new Queue(withLogin(proxy.url), stream);
   proxy.freeze();
   const patient = queue.add({ n: "patient" });
   await unavailable(queue.add({ n: "hasty" }, SHORT), false, "nothing was added");
@@ -108,6 +111,14 @@ scene("deadline: refusals", async ({ stream }) => {
   await rejects(queue.addMany([{ n: 1 }]), { message: "0 of 1 messages are confirmed: OOM no", mayExist: true });
   answer("OOM");
   await rejects(queue.addMany([{ n: 1 }]), { mayExist: false });
+});
+
+// ioredis 5.4 calls a connection ready before the server has answered AUTH and SELECT.
+scene("deadline: a refused connection adds nothing", async ({ stream }, ask) => {
+  const add = (options) => new Queue(lazy(process.env.TEST_SOCKET, options), stream).add({ n: 1 }, LONG);
+  await rejects(add({ db: 99 }), { message: /out of range$/ });
+  await rejects(add({ username: "nobody", password: "any" }), { name: "ReplyError", message: /^WRONGPASS/ });
+  equal(await ask("XLEN"), 0);
 });
 
 scene("deadline: a silent node of a cluster", async ({ stream }) => {

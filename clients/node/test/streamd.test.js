@@ -100,6 +100,7 @@ scene("TLS and database", async ({ stream }, ask, client) => {
 test("payloads", () => {
   const message = (...words) => new Message("s", "1-0", words);
   equal(message("data", "[1,2]").json(String), "1,2");
+  deepEqual(Object.entries(message("__proto__", "a").fields), [["__proto__", "a"]]);
   throws(() => message("a", "1").json(), /^Permanent: the field data is missing/);
   throws(() => message("data", "{").json(), /^Permanent: the field data is not the expected JSON/);
   throws(() => message("data", "0").json((value) => ok(value, "too small")), /^Permanent: .*too small/);
