@@ -106,6 +106,7 @@ func (q *Queue) await(ctx context.Context, send func() []*redis.Cmd) ([]*redis.C
 	go func() {
 		defer close(ended)
 		defer func() { panicked = recover() }() // a hook's panic belongs to the caller
+		growStack()
 		watch.noteLeader(ctx)
 		replies = send()
 	}()

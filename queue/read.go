@@ -126,6 +126,9 @@ func (w *worker) handle(d *delivery) {
 		Fields:      d.fields(),
 		delivery:    d,
 	}
+	if _, hasJSON := d.message.Fields[jsonField]; hasJSON {
+		growStack()
+	}
 	var o outcome
 	defer func() {
 		if p := recover(); p != nil {
