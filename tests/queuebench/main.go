@@ -1,6 +1,7 @@
-// This program compares three workers with 50 slots and an empty handler: package queue and a
-// hand-written batch loop on streamd, and asynq on Redis. Each works off a backlog on a new server
-// with appendfsync everysec. The exit code is 1 if package queue misses a bar.
+// This program compares workers with 50 slots and an empty handler: package queue and a hand-written
+// batch loop on streamd, and asynq on Redis. Package queue also decodes JSON, without and with a
+// name and one middleware. Each works off a backlog on a new server with appendfsync everysec. The
+// exit code is 1 if package queue misses a bar.
 //
 //	go run -C tests/queuebench . PATH-OF-STREAMD PATH-OF-REDIS-SERVER
 package main
@@ -28,6 +29,9 @@ import (
 // A round takes a second, and rounds differ by a quarter on a shared machine.
 const slots, rounds = 50, 21
 
+// namedBar is the share of its rate that a worker must keep with a name and one middleware.
+const namedBar = 0.85
+
 var payload = strings.Repeat("x", 100)
 
 type contender struct {
@@ -46,6 +50,8 @@ func main() {
 	}
 	all := []*contender{
 		{name: "package queue", server: os.Args[1], messages: 150_000, fill: fillStream, work: workQueue},
+		{name: "queue, JSON", server: os.Args[1], messages: 150_000, fill: fillJobs, work: workTyped},
+		{name: "queue, named", server: os.Args[1], messages: 150_000, fill: fillJobs, work: workJobs},
 		{name: "batch loop", server: os.Args[1], messages: 150_000, fill: fillStream, work: workLoop},
 		{name: "asynq on Redis", server: os.Args[2], messages: 6000, bar: 3, fill: fillAsynq, work: workAsynq},
 	}
@@ -59,11 +65,7 @@ func main() {
 	missed := false
 	for _, x := range all {
 		fmt.Printf("%-15s %7.0f messages/s (%.0f to %.0f)", x.name, median(x.rates), slices.Min(x.rates), slices.Max(x.rates))
-		ratios := make([]float64, rounds) // of the same round, because the machine's speed drifts
-		for i := range ratios {
-			ratios[i] = all[0].rates[i] / x.rates[i]
-		}
-		ratio := median(ratios)
+		ratio := all[0].against(x)
 		if x != all[0] {
 			fmt.Printf("; queue reaches %.2f times this", ratio)
 		}
@@ -73,9 +75,20 @@ func main() {
 		}
 		fmt.Println()
 	}
-	if missed {
+	named := all[2].against(all[1])
+	fmt.Printf("a name and one middleware keep %.2f of the rate with JSON, the target is %v\n", named, namedBar)
+	if missed || named < namedBar {
 		os.Exit(1)
 	}
+}
+
+// against divides the rates of the same round, because the machine's speed drifts.
+func (x *contender) against(other *contender) float64 {
+	ratios := make([]float64, rounds)
+	for i := range ratios {
+		ratios[i] = x.rates[i] / other.rates[i]
+	}
+	return median(ratios)
 }
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
@@ -133,6 +146,44 @@ func fillStream(ctx context.Context, c *redis.Client, n int) error {
 		}
 	}
 	return nil
+}
+
+type order struct {
+	Cents int `json:"cents"`
+}
+
+var bill = queue.NewJob[order]("bill")
+
+func fillJobs(ctx context.Context, c *redis.Client, n int) error {
+	if err := c.Do(ctx, "XGROUP", "CREATE", "jobs", "g", 0, "MKSTREAM", "RETRY", "yes").Err(); err != nil {
+		return err
+	}
+	_, err := bill.AddMany(ctx, queue.New(c, "jobs"), slices.Repeat([]order{{Cents: 1990}}, n))
+	return err
+}
+
+// workTyped decodes the messages of workJobs, without a router or middleware.
+func workTyped(ctx context.Context, c *redis.Client, handle func()) error {
+	return queue.New(c, "jobs").Work(ctx, "g", queue.Typed(func(context.Context, *queue.Message, order) error {
+		handle()
+		return nil
+	}), queue.Concurrency(slots), queue.Logger(slog.New(slog.DiscardHandler)))
+}
+
+// workJobs routes each message by its name, decodes it, and has a middleware that asks for the outcome.
+func workJobs(ctx context.Context, c *redis.Client, handle func()) error {
+	counting := func(next queue.Handler) queue.Handler {
+		return func(ctx context.Context, m *queue.Message) error {
+			err := next(ctx, m)
+			if m.Outcome(err) == queue.Done {
+				handle()
+			}
+			return err
+		}
+	}
+	router := queue.Router(bill.Handle(func(context.Context, *queue.Message, order) error { return nil }))
+	return queue.New(c, "jobs").Work(ctx, "g", router,
+		queue.Use(counting), queue.Concurrency(slots), queue.Logger(slog.New(slog.DiscardHandler)))
 }
 
 func workQueue(ctx context.Context, c *redis.Client, handle func()) error {
