@@ -119,7 +119,7 @@ export class Message<T = unknown> {
   json(): T;
   json<U>(check: (value: unknown) => U): U;
   /** Returns the output of a schema, as a promise if it is asynchronous. Throws Permanent if it refuses. */
-  json<U>(schema: StandardSchema<unknown, U>): U | Promise<U>;
+  json<U>(check: StandardSchema<unknown, U> | ((value: unknown) => U)): U | Promise<U>;
   json(check?: StandardSchema | ((value: unknown) => unknown)): unknown {
     return payloadOf(this.fields, check);
   }
