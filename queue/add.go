@@ -137,9 +137,6 @@ func (q *Queue) AddMany(ctx context.Context, messages []Fields, options ...AddOp
 	if i := slices.IndexFunc(messages, Fields.isEmpty); i >= 0 {
 		return ids, q.addError(fmt.Errorf("index %d: %w", i, errNoFields))
 	}
-	if len(messages) == 0 {
-		return ids, nil
-	}
 	o.many = true
 	return q.add(ctx, messages, o)
 }

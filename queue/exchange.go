@@ -23,9 +23,9 @@ type exchange struct {
 // retryTimeout is well below the default IDMP-DURATION, after which a retry would add a duplicate.
 const retryTimeout = 30 * time.Second
 
-// retry repeats an exchange until it succeeds, its error is not retryable, or ctx ends. No try starts
-// after retryTimeout, but a slow one may finish. It returns the first reply, and reports whether a
-// try may have had an effect that no reply has confirmed.
+// retry repeats an exchange until it succeeds, its error is not retryable, or ctx ends. No try
+// starts after retryTimeout, but a slow one may finish. It returns the first reply, and reports
+// whether a try may have had an effect that no reply has confirmed.
 func (q *Queue) retry(ctx context.Context, x exchange, v verdicts) (reply any, mayExist bool, err error) {
 	if q.err != nil {
 		return nil, false, q.err

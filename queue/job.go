@@ -55,7 +55,7 @@ func (j Job[T]) Encode(payload T) (Fields, error) {
 	return fields, nil
 }
 
-// hidesAllFields reports whether t is a struct with fields of which JSON sees none, or points to one.
+// hidesAllFields reports whether t is, or points to, a struct with only unexported fields.
 func hidesAllFields(t reflect.Type) bool {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()

@@ -24,8 +24,8 @@ func sentinelOptions(client redis.UniversalClient) *redis.Options {
 // askSentinels dials the leader. The dialer asks a Sentinel for it, and closes the client's
 // connections to a former leader.
 //
-// After a null reply, as during an election, go-redis asks all Sentinels, and blocks every dial until
-// the frozen one has timed out. So the search lets the election pass first.
+// After a null reply, as during an election, go-redis asks all Sentinels, and blocks every dial
+// until the frozen one has timed out. So the search lets the election pass first.
 func askSentinels(o *redis.Options) {
 	time.Sleep(electionWait)
 	dial := func(ctx context.Context) {
@@ -66,7 +66,7 @@ func cancelledContext() context.Context {
 }
 
 // silentSentinel is an ended context with which the dialer drops its Sentinel, which freezes with
-// its node. go-redis keeps a Sentinel after the errors of package context, however often it is silent.
+// its node. go-redis keeps a Sentinel after the errors of package context.
 type silentSentinel struct{ context.Context }
 
 var errSilentSentinel = errors.New("the Sentinel does not answer")

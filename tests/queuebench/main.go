@@ -170,7 +170,7 @@ func workTyped(ctx context.Context, c *redis.Client, handle func()) error {
 	}), queue.Concurrency(slots), queue.Logger(slog.New(slog.DiscardHandler)))
 }
 
-// workJobs routes each message by its name, decodes it, and has a middleware that asks for the outcome.
+// workJobs routes each message by its name and decodes it. A middleware asks for the outcome.
 func workJobs(ctx context.Context, c *redis.Client, handle func()) error {
 	counting := func(next queue.Handler) queue.Handler {
 		return func(ctx context.Context, m *queue.Message) error {

@@ -58,6 +58,7 @@ func clientOfSentinel(t *testing.T, c *kit.SentinelTrio, p *kit.Process) *redis.
 	client := redis.NewFailoverClient(&redis.FailoverOptions{
 		MasterName:    "mymaster",
 		SentinelAddrs: sentinels,
+		ReadTimeout:   2 * time.Second, // go-redis waits this long whenever it chooses a Sentinel
 		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if !chosen.Load() && addr != c.Ports[p] && slices.Contains(sentinels, addr) {
 				return nil, errors.New("not this Sentinel")
@@ -126,7 +127,7 @@ func callsThroughFreeze(t *testing.T, leader *kit.Process, newClient func() redi
 	admin := leader.Client()
 	kit.Until(t, "the worker's read", func() bool { return admin.Number("clients", "blocked_clients") > 0 })
 
-	kit.Equal(t, "SIGSTOP", leader.Cmd.Process.Signal(syscall.SIGSTOP), nil)
+	freezeServer(t, leader)
 	frozenAt := time.Now()
 	for name, call := range calls {
 		all.Go(func() {
@@ -144,7 +145,38 @@ func callsThroughFreeze(t *testing.T, leader *kit.Process, newClient func() redi
 	kit.Equal(t, "messages", kit.Must[int64](t)(counter.XLen(t.Context(), "s").Result()), 4)
 }
 
+// freezeServer returns once the process has stopped, which is later than the signal.
+func freezeServer(t *testing.T, p *kit.Process) {
+	kit.Equal(t, "SIGSTOP", p.Cmd.Process.Signal(syscall.SIGSTOP), nil)
+	kit.Until(t, "the stop", func() bool {
+		pid, _ := syscall.Wait4(p.Cmd.Process.Pid, nil, syscall.WUNTRACED|syscall.WNOHANG, nil) // an error is tried again
+		return pid > 0
+	})
+}
+
 func errorOf[T any](_ T, err error) error { return err }
+
+// TestDeadlineWithADefaultClient has an idle connection to a server that is frozen or has died.
+func TestDeadlineWithADefaultClient(t *testing.T) {
+	suite.Long(t, "it waits for deadlines")
+	t.Parallel()
+	for _, frozen := range []bool{true, false} {
+		p := kit.StartTCP(t, kit.PlainBinary)
+		client := redis.NewClient(&redis.Options{Addr: p.Addr})
+		t.Cleanup(func() { _ = client.Close() })
+		q := queue.New(client, "s")
+		kit.Must[string](t)(q.Add(t.Context(), queue.Fields{"a": "b"}))
+		if frozen {
+			freezeServer(t, p)
+		} else {
+			p.Kill()
+		}
+		_, err := q.WithTimeout(time.Second).Add(t.Context(), queue.Fields{"a": "b"})
+		kit.Equal(t, "the deadline", errors.Is(err, context.DeadlineExceeded), true)
+		kit.Equal(t, "MayExist", queue.MayExist(err), frozen)
+		p.Kill()
+	}
+}
 
 // TestSlowAddIsSentOnce sends for three seconds, while searches find the same leader.
 func TestSlowAddIsSentOnce(t *testing.T) {
