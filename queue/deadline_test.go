@@ -67,7 +67,7 @@ func (h hookFunc) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proc
 func TestCallEndsWithoutAReply(t *testing.T) {
 	for word, call := range producerCalls {
 		t.Run(word, func(t *testing.T) {
-			ctx, cancel := context.WithCancel(t.Context())
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 			r := newRig(t, intercepting(word, func() error {
 				cancel()
 				<-t.Context().Done()
@@ -84,7 +84,7 @@ func TestCallEndsWithoutAReply(t *testing.T) {
 func TestCallEndsAtTheLogin(t *testing.T) {
 	for word, call := range producerCalls {
 		t.Run(word, func(t *testing.T) {
-			ctx, cancel := context.WithCancel(t.Context())
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 			returned := make(chan bool)
 			r := newRig(t, redis.Options{OnConnect: func(context.Context, *redis.Conn) error {
 				cancel()

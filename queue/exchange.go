@@ -92,12 +92,13 @@ func allAnswered(replies []*redis.Cmd) bool {
 }
 
 // await returns the replies of send, unless ctx ends or the leader is replaced before. By default
-// go-redis ignores a context while it waits for a socket, so send may go on in the background.
+// go-redis ignores a context while it waits for a socket, so send may go on in the background. That
+// takes a goroutine, which a call to one server without a deadline saves.
 func (q *Queue) await(ctx context.Context, send func() []*redis.Cmd) ([]*redis.Cmd, error) {
 	replaced := make(chan struct{})
 	watch := q.watchLeader(nil, func() { close(replaced) })
 	defer watch.stop()
-	if ctx.Done() == nil && watch == nil {
+	if _, limited := ctx.Deadline(); !limited && watch == nil {
 		return send(), nil
 	}
 	var replies []*redis.Cmd

@@ -39,13 +39,6 @@ func (q *Queue) searchLeader() {
 			time.AfterFunc(searchInterval, func() { searching.Delete(cluster.Options()) })
 			go reloadSlots(cluster)
 		}
-	} else if o := sentinelOptions(q.client); o != nil {
-		if _, busy := searching.LoadOrStore(o, true); !busy {
-			go func() {
-				askSentinels(o)
-				time.AfterFunc(searchInterval, func() { searching.Delete(o) })
-			}()
-		}
 	}
 }
 
@@ -57,27 +50,28 @@ func reloadSlots(cluster nodesClient) {
 	_ = cluster.ForEachMaster(ctx, func(context.Context, *redis.Client) error { return nil }) // a later search repeats it
 }
 
-// leaderWatch searches for the leader while a request waits for its reply. It is nil for a client
-// with one address.
+// leaderWatch searches for the leader while a request waits for its reply. It is nil unless the
+// client is that of a cluster.
 type leaderWatch struct {
-	q     *Queue
-	asked atomic.Pointer[redis.Client] // the node of a cluster that has the request; nil: none yet
-	timer *time.Timer
-	ended atomic.Bool // by stop, or because another node leads
+	q       *Queue
+	cluster nodesClient
+	asked   atomic.Pointer[redis.Client] // the node of a cluster that has the request; nil: none yet
+	timer   *time.Timer
+	ended   atomic.Bool // by stop, or because another node leads
 }
 
 // watchLeader starts a watch. It calls abort if another node of a cluster than asked leads.
 func (q *Queue) watchLeader(asked *redis.Client, abort func()) *leaderWatch {
 	cluster, ok := q.client.(nodesClient)
-	if !ok && sentinelOptions(q.client) == nil {
+	if !ok {
 		return nil
 	}
-	w := &leaderWatch{q: q}
+	w := &leaderWatch{q: q, cluster: cluster}
 	w.asked.Store(asked)
 	w.timer = time.AfterFunc(suspectAfter, func() {
 		for ; !w.ended.Load(); time.Sleep(searchInterval / 2) {
 			q.searchLeader()
-			if cluster != nil && w.hasNewLeader(cluster) && !w.ended.Swap(true) {
+			if w.hasNewLeader() && !w.ended.Swap(true) {
 				abort()
 			}
 		}
@@ -85,19 +79,18 @@ func (q *Queue) watchLeader(asked *redis.Client, abort func()) *leaderWatch {
 	return w
 }
 
-func (w *leaderWatch) hasNewLeader(cluster nodesClient) bool {
+func (w *leaderWatch) hasNewLeader() bool {
 	// A client that has never had the slots would ask for them, perhaps at the frozen node.
-	leader, err := cluster.MasterForKey(cancelledContext(), w.q.stream)
+	cancelled, cancel := context.WithCancel(context.Background())
+	cancel()
+	leader, err := w.cluster.MasterForKey(cancelled, w.q.stream)
 	return err == nil && leader != w.asked.Load()
 }
 
 // noteLeader records the node to which a cluster client sends the request.
 func (w *leaderWatch) noteLeader(ctx context.Context) {
-	if w == nil {
-		return
-	}
-	if cluster, ok := w.q.client.(nodesClient); ok {
-		leader, _ := cluster.MasterForKey(ctx, w.q.stream) // the request gets the same error
+	if w != nil {
+		leader, _ := w.cluster.MasterForKey(ctx, w.q.stream) // the request gets the same error
 		w.asked.Store(leader)
 	}
 }

@@ -3,9 +3,7 @@ package workers
 import (
 	"context"
 	"errors"
-	"maps"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -36,38 +34,6 @@ func TestQueueLeavesFrozenLeader(t *testing.T) {
 			})
 		})
 	}
-	for name, frozen := range map[string]bool{"Sentinel of a follower": false, "Sentinel of the leader": true} {
-		t.Run(name, func(t *testing.T) {
-			c := kit.StartSentinelTrio(t, kit.PlainBinary)
-			c.Whole()
-			leader := c.Leader()
-			first := leader
-			if !frozen {
-				first = c.Follower()
-			}
-			callsThroughFreeze(t, leader, func() redis.UniversalClient { return clientOfSentinel(t, c, first) })
-		})
-	}
-}
-
-// clientOfSentinel returns a client that knows all Sentinels, and has chosen that of p.
-func clientOfSentinel(t *testing.T, c *kit.SentinelTrio, p *kit.Process) *redis.Client {
-	var chosen atomic.Bool
-	defer chosen.Store(true)
-	sentinels := slices.Collect(maps.Values(c.Ports))
-	client := redis.NewFailoverClient(&redis.FailoverOptions{
-		MasterName:    "mymaster",
-		SentinelAddrs: sentinels,
-		ReadTimeout:   2 * time.Second, // go-redis waits this long whenever it chooses a Sentinel
-		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			if !chosen.Load() && addr != c.Ports[p] && slices.Contains(sentinels, addr) {
-				return nil, errors.New("not this Sentinel")
-			}
-			return new(net.Dialer).DialContext(ctx, network, addr)
-		},
-	})
-	kit.Until(t, "the Sentinel's answer", func() bool { return client.Ping(t.Context()).Err() == nil })
-	return client
 }
 
 // callsThroughFreeze gives each call its own client, so that none profits from another's search.
