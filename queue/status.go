@@ -37,7 +37,7 @@ type Status struct {
 // forgets a message that it has deleted. Status retries as [Queue.Add] does.
 func (q *Queue) Status(ctx context.Context, id, group string) (Status, error) {
 	reply, err := q.do(ctx, verdicts{}, 1, "xtrace", q.stream, id)
-	if err != nil && !redis.HasErrorPrefix(err, "no such key") {
+	if err != nil && !redis.HasErrorPrefix(err, "no such key") && !redis.HasErrorPrefix(err, "Invalid stream ID") {
 		return Status{State: StateUnknown}, fmt.Errorf("status of %q in %s: %w", id, q.stream, err)
 	}
 	return statusOf(as[[]any](reply), group), nil

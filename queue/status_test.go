@@ -58,7 +58,9 @@ func TestStatus(t *testing.T) {
 			r.want(c.commands+" with TRACE "+trace, describe(r.q.Status(r.ctx, "1-0", "g")), want)
 		}
 	}
-	r.wantError(errorOf(r.q.Status(r.ctx, "no id", "g")), "Invalid stream ID")
+	if status, err := r.q.Status(r.ctx, "no id", "g"); err != nil || status.State != queue.StateUnknown {
+		t.Errorf("a malformed id has the status %v, %v", status, err)
+	}
 }
 
 func TestStatusInTime(t *testing.T) {

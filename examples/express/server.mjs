@@ -21,9 +21,7 @@ app.post("/orders", async (request, response) => {
 });
 
 app.get("/orders/:id", async (request, response) => {
-  const { id } = request.params;
-  if (!/^\d{1,19}-\d{1,19}$/.test(id)) return response.status(404).json({ state: "unknown" });
-  const { state } = await orders.status(id, "billing");
+  const { state } = await orders.status(request.params.id, "billing");
   response.status(state === "unknown" ? 404 : 200).json({ state });
 });
 

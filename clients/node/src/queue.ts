@@ -103,7 +103,8 @@ export class Queue<T = unknown> {
       const rows = await this.#call("read", options).send("XTRACE", this.stream, nonempty("id", id));
       return statusOf(rows as TraceRow[], group);
     } catch (error) {
-      if (code(error) === "ERR" && (error as Error).message.includes("no such key")) return statusOf([], group);
+      const isUnknown = code(error) === "ERR" && /no such key|Invalid stream ID/.test((error as Error).message);
+      if (isUnknown) return statusOf([], group);
       throw error;
     }
   }

@@ -55,7 +55,7 @@ for (const trace of ["0", "1h"]) {
     const expired = await queue.add({ n: 6 }, { ttl: 1 });
     await until(async () => (await state(expired)) !== "waiting");
     match(await state(expired), trace === "0" ? /expired|deleted/ : /expired/);
-    await rejects(queue.status("seven", "g"), /Invalid stream ID/);
+    equal((await queue.status("seven", "g")).state, "unknown");
     await rejects(queue.status(done, ""), /group takes a string/);
   });
 }
