@@ -28,14 +28,13 @@ func TestFreshLibraryProjects(t *testing.T) {
 	runInProject(t, clone, `git init -q; git add .; git -c user.name=a -c user.email=a@example.com commit -qm all
 		make clients`)
 
-	mypy := kit.Tool(t, filepath.Join(filepath.Dir(newPython), "mypy"))
 	for _, c := range []freshProject{
 		{
 			page:  "python",
 			setup: "python3 -m venv --system-site-packages env; . env/bin/activate",
 			file:  "bill.py",
 			// Debian's redis-py has no types.
-			check: mypy + " --strict --ignore-missing-imports --python-executable env/bin/python bill.py",
+			check: mypy(t) + " --strict --ignore-missing-imports --python-executable env/bin/python bill.py",
 			run:   "env/bin/python -u bill.py",
 		},
 		{

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -57,6 +59,25 @@ func (a *pythonApp) run(args ...string) {
 func TestPythonBesideLibraries(t *testing.T) {
 	t.Parallel()
 	newPythonApp(t, "pydantic", "fakeredis", "sentry_sdk").run("-m", "unittest", "--buffer", "test_libraries")
+}
+
+// TestPythonApplicationTypes runs mypy on the sources that import more than redis-py.
+func TestPythonApplicationTypes(t *testing.T) {
+	t.Parallel()
+	a := newPythonApp(t, "fastapi", "opentelemetry.sdk", "psycopg", "sentry_sdk")
+	cmd := kit.Command(t, mypy(t), "--config-file", "clients/python/pyproject.toml", "--cache-dir", t.TempDir(),
+		"--python-executable", kit.Must[string](t)(exec.LookPath(a.python)), "--python-version", "3.12",
+		"clients/python/src", "examples/fastapi", "examples/opentelemetry", "examples/outbox", "examples/sentry")
+	cmd.Dir = "../../.."
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// mypy returns the type checker beside the interpreter of NEW_PYTHON.
+func mypy(t *testing.T) string {
+	t.Helper()
+	return kit.Tool(t, filepath.Join(filepath.Dir(newPython), "mypy"))
 }
 
 func TestDjangoBackend(t *testing.T) {
