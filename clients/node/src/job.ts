@@ -45,7 +45,10 @@ export class Job<Input = unknown, Output = Input> {
   async encode(payload: Input): Promise<{ job: string; data: string }> {
     const job = this.name;
     if (!this.#schema) {
-      const advice = "convert it to plain JSON, or give the job a schema that restores it";
+      const advice =
+        payload === undefined
+          ? "a job without arguments takes {}"
+          : "convert it to plain JSON, or give the job a schema that restores it";
       const refusal = (part: string) => new TypeError(`the job "${job}" cannot read ${part} back from JSON: ${advice}`);
       return { job, data: exactJSON(payload, refusal) };
     }

@@ -3,6 +3,7 @@
 import asyncio
 import socket
 import threading
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -83,6 +84,16 @@ class Deadlines(Case):
         self.ask("XCFGSET", "MAXLEN", 1, "OVERFLOW", "REJECT")
         client.execute_command("CLIENT KILL TYPE normal")
         self.assertRaisesRegex(redis.ResponseError, "is full", self.queue.add, {"n": 2}, timeout=60)
+
+    def test_a_slow_iterator_takes_none_of_the_time(self) -> None:
+        clock, spent = time.monotonic, [0]
+
+        def slow() -> Iterator[dict[str, int]]:
+            spent[0] += 3600
+            yield {"n": 1}
+
+        with mock.patch("time.monotonic", lambda: clock() + spent[0]):
+            self.assertEqual(len(self.queue.add_many(slow(), timeout=60)), 1)
 
     def test_asyncio_without_a_free_thread(self) -> None:
         release = threading.Event()

@@ -230,11 +230,11 @@ class Middleware(Case):
             seen.append(tenant.get())
             tenant.set("of a job")
 
-        self.addCleanup(tenant.reset, tenant.set("of the worker"))
+        self.addCleanup(tenant.reset, tenant.set("of the caller"))  # threads must not share its objects
         for handler in in_all_forms(handle):
             self.queue.add_many([{"n": 1}] * 3)
             self.drain(handler)
-        self.assertEqual(seen, ["of the worker"] * 9)
+        self.assertEqual(seen, ["none"] * 9)
 
     def test_a_copy_knows_its_last_attempt(self) -> None:
         self.assertTrue(pickle.loads(pickle.dumps(Message("s", "1-0", {}, last_attempt=True))).last_attempt)

@@ -107,6 +107,8 @@ class RoundTrip(unittest.TestCase):
         for kind, value in cases:
             with self.subTest(kind):
                 self.assertEqual(repr(read(json_fields({"member": value})["data"].decode(), kind)), repr(value))
+                payload = make_dataclass("Payload", [("member", kind)])
+                self.assertIn("data", Job("j", payload).encode(payload(value)))
 
     def test_wrong_values(self) -> None:
         cases: list[tuple[Any, str, str]] = [
@@ -123,6 +125,15 @@ class RoundTrip(unittest.TestCase):
         for kind, text, error in cases:
             with self.subTest(kind):
                 self.assertRaisesRegex(Permanent, error, read, f'{{"member":{text}}}', kind)
+
+    def test_a_union_keeps_its_order(self) -> None:
+        self.assertEqual(read('{"member":{"cents":1,"new":2}}', Cash | dict), Cash(1))
+
+    def test_a_job_refuses_what_would_change(self) -> None:
+        refund = make_dataclass("Refund", [("cents", int)])
+        kinds: list[Any] = [Cash | refund, dict[str, Any], Box[Any]]
+        for kind, value in zip(kinds, [refund(5), {"a": {1: 2}}, Box([Cash(1)])], strict=True):
+            self.assertRaisesRegex(ValueError, "would be read back as", Job("j", kind).encode, value)
 
     def test_a_job_refuses_what_no_worker_could_read(self) -> None:
         wrong: Any = "1990"

@@ -20,6 +20,8 @@ class UnavailableError(redis.ConnectionError, redis.TimeoutError):
     may_exist = True
     """Is False if the call had no effect. Otherwise repeat it only with an `idempotency_key`."""
 
+    __repr__ = Exception.__repr__  # that of redis-py leaves out the text
+
 
 class Caller(NamedTuple):
     left: Callable[[], bool]  # reports whether the calling task was cancelled
@@ -38,7 +40,12 @@ def seconds_of(timeout: Duration | None, default: float) -> float:
 class Call:
     def __init__(self, timeout: float) -> None:
         self.caller = caller.get() or _THREAD
-        self._deadline = (self.caller.began_at or time.monotonic()) + timeout
+        self._began_at = time.monotonic()
+        self._deadline = (self.caller.began_at or self._began_at) + timeout
+
+    def restart(self) -> None:
+        """Gives back the time that the caller's iterator and the encoding have taken."""
+        self._deadline += time.monotonic() - self._began_at
 
     def retrier(self, link: Link) -> Retrier:
         """Returns the retrier for one pipeline."""

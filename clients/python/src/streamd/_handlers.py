@@ -1,4 +1,8 @@
-"""Runs functions in threads, and coroutines on an event loop, each in its own copy of the context."""
+"""Runs functions in threads, and coroutines on an event loop, each in its own copy of the context.
+
+That is the context of the worker's own thread. A copy of the caller's would share its mutable values,
+such as Django's cache clients and Sentry's scopes, among all threads.
+"""
 
 import asyncio
 import contextvars
@@ -52,7 +56,6 @@ class Handlers:
         self._handler = handler
         self._middleware = state.settings.middleware
         self._runs_on_loop = runs_on_loop(handler)
-        self._context = contextvars.copy_context()  # of the caller that starts the worker
         self._ready: SimpleQueue[Delivery | None] = SimpleQueue()
         self._threads = 0
         self._tasks: set[asyncio.Task[None]] = set()  # a loop has only weak references
@@ -81,7 +84,7 @@ class Handlers:
 
     def _serve(self) -> None:
         while delivery := self._ready.get():
-            self._context.copy().run(self._run, delivery)
+            contextvars.copy_context().run(self._run, delivery)
 
     def _run(self, delivery: Delivery) -> None:
         try:
@@ -136,7 +139,7 @@ class Handlers:
 
     def _start_tasks(self, batch: list[Delivery]) -> None:
         for delivery in batch:
-            self._keep(asyncio.create_task(self._run_async(delivery), context=self._context.copy()))
+            self._keep(asyncio.create_task(self._run_async(delivery)))
 
     def _keep(self, task: asyncio.Task[None]) -> None:
         self._tasks.add(task)

@@ -6,7 +6,7 @@ from typing import Any, Generic, TypedDict, TypeVar, Unpack, overload
 
 from ._async import AsyncQueue
 from ._handlers import check_handler
-from ._json import Validator, read, write
+from ._json import Validator, check_same, read, write
 from ._message import Message, payload
 from ._queue import AddOptions, Queue, ScheduleOptions
 from ._router import Route
@@ -35,10 +35,10 @@ class Job(Generic[T]):
         self._kind = kind
 
     def encode(self, value: T) -> dict[str, str]:
-        """Returns the fields of a message. Refuses a value that a worker could not read."""
+        """Returns the fields of a message. Refuses a value that a worker would not get back."""
         text = write(value, self._kind)
         try:
-            read(text, self._kind)
+            check_same(value, read(text, self._kind), "data")
         except ValueError as error:
             raise ValueError(f'the payload does not fit the job "{self.name}": {error}') from None
         return {"job": self.name, "data": text}

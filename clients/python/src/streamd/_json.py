@@ -9,7 +9,7 @@ import functools
 import json
 import reprlib
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
 from types import NoneType, UnionType
@@ -68,6 +68,31 @@ def read(text: str, kind: Any) -> Any:
     return convert(json.loads(text), kind, "data")
 
 
+def check_same(value: Any, read_back: Any, path: str) -> None:
+    """Raises ValueError if a payload has changed on its way through JSON. A tuple may become a list."""
+    kind: Any = type(read_back)
+    parts: list[tuple[Any, Any, str]] = []
+    if _is_record(kind) or hasattr(kind, "model_validate_json"):
+        if isinstance(value, dict):  # it stands in for the record, and has passed its checks
+            return
+        same = isinstance(value, kind)
+        names = _layout(kind) if _is_record(kind) else kind.model_fields
+        parts = [(getattr(value, name), getattr(read_back, name), f"{path}.{name}") for name in names if same]
+    elif isinstance(value, dict) and isinstance(read_back, dict):
+        same = value.keys() == read_back.keys()
+        parts = [(item, read_back[name], f"{path}.{name}") for name, item in value.items() if same]
+    elif isinstance(value, list | tuple) and isinstance(read_back, list | tuple):
+        same = len(value) == len(read_back)
+        parts = [(item, read_back[i], f"{path}[{i}]") for i, item in enumerate(value) if same]
+    else:
+        compares = any("__eq__" in vars(base) for base in kind.__mro__[:-1])
+        same = value == read_back or (type(value) is kind and not compares)
+    if not same:
+        raise ValueError(f"{path} would be read back as {reprlib.repr(read_back)}, which differs")
+    for part in parts:
+        check_same(*part)
+
+
 def convert(value: Any, kind: Any, path: str) -> Any:
     """Gives decoded JSON a type. ValueError means a wrong value, TypeError an unsupported type."""
     if type(value) is kind or kind is Any or kind is object:
@@ -77,7 +102,7 @@ def convert(value: Any, kind: Any, path: str) -> Any:
     if origin in (Union, UnionType):
         if value is None and NoneType in args:
             return None
-        for choice in sorted(args, key=lambda choice: _ignored_members(value, choice)):
+        for choice in _choices(value, args):
             with suppress(ValueError):
                 return convert(value, choice, path)
     elif origin is Literal:
@@ -85,7 +110,7 @@ def convert(value: Any, kind: Any, path: str) -> Any:
             return args[args.index(value)]
     elif origin is Annotated or not isinstance(origin, type):
         return convert(value, _meaning(origin, args, path), path)
-    elif dataclasses.is_dataclass(origin) or hasattr(origin, "__required_keys__"):
+    elif _is_record(origin):
         if isinstance(value, dict):
             return _record(value, kind, origin, path)
     elif hasattr(origin, "model_validate_json"):
@@ -166,11 +191,16 @@ def _layout(kind: Any) -> dict[str, tuple[Any, bool]]:
     return {name: (_substitute(hints.get(name, Any), variables), needed) for name, needed in required.items()}
 
 
-def _ignored_members(value: object, kind: Any) -> int:
-    """Ranks the choices of a union, so that a record is not read as another one with fewer members."""
-    if isinstance(value, dict) and (dataclasses.is_dataclass(kind) or hasattr(kind, "__required_keys__")):
-        return len(value.keys() - _layout(kind).keys())
-    return 0
+def _is_record(kind: Any) -> bool:
+    return dataclasses.is_dataclass(kind) or hasattr(kind, "__required_keys__")
+
+
+def _choices(value: object, union: tuple[Any, ...]) -> Sequence[Any]:
+    """Orders the records of a union, so that one is not read as another with fewer members."""
+    if not isinstance(value, dict):
+        return union
+    records = iter(sorted(filter(_is_record, union), key=lambda kind: len(value.keys() - _layout(kind).keys())))
+    return [next(records) if _is_record(kind) else kind for kind in union]
 
 
 def _record(members: dict[str, Any], kind: Any, origin: Any, path: str) -> Any:

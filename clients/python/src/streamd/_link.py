@@ -58,7 +58,7 @@ def _stream_of(command: Command) -> str:
 def _seconds_left(deadline: float) -> float:
     left = deadline - time.monotonic()
     if left <= 0:
-        raise redis.TimeoutError("the time is over")
+        raise redis.TimeoutError("the timeout of the call is over")
     return min(left, SILENCE)
 
 

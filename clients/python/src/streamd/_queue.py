@@ -105,6 +105,7 @@ class Queue:
 
     def _send_many(self, call: Call, options: Command, messages: Iterable[Fields]) -> list[str]:
         entries = [entry_words(fields) for fields in messages]
+        call.restart()
         ids: list[str] = []
         with self._producers.borrow() as producer:
             head = ["XADD", self.stream, "IDMP", producer.name]

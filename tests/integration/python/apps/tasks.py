@@ -1,5 +1,9 @@
 """Each task writes its number and its attempt into a table."""
 
+import asyncio
+import os
+import signal
+
 from asgiref.sync import sync_to_async
 from django.db import connection
 from django.tasks import TaskContext, task
@@ -18,6 +22,12 @@ def record(context: TaskContext, n: int) -> None:
 @task(takes_context=True)
 async def record_async(context: TaskContext, n: int) -> None:
     await sync_to_async(insert)(n, context.attempt)
+
+
+@task
+async def stop_worker_and_hang(options: dict[str, int]) -> None:
+    os.kill(os.getpid(), signal.SIGTERM)
+    await asyncio.sleep(3600)
 
 
 @task

@@ -93,6 +93,11 @@ class Backend(unittest.TestCase):
         with with_options(URL="redis://"):
             self.assertRaisesRegex(ImproperlyConfigured, "no option URL", tasks.divide.enqueue, 1, 1)
 
+    def test_a_stop_cancels_a_coroutine(self) -> None:
+        result = tasks.stop_worker_and_hang.enqueue({1: 2})
+        call_command("streamd_work", "--stop-timeout", "0")
+        self.assertEqual(default_task_backend.status(result.id).state, "retrying")
+
     def test_a_deadline(self) -> None:
         with with_options(url="unix:///nowhere", timeout=0.05):
             self.assertRaisesRegex(UnavailableError, "nothing was added", tasks.divide.enqueue, 1, 1)

@@ -11,7 +11,7 @@ from uuid import UUID
 import fakeredis
 import redis
 import sentry_sdk
-from pydantic import BaseModel, ConfigDict, Field, TypeAdapter
+from pydantic import BaseModel, ConfigDict, Field, SecretStr, TypeAdapter
 from sentry_sdk.envelope import Envelope
 from sentry_sdk.transport import Transport
 
@@ -49,6 +49,16 @@ class Pydantic(unittest.TestCase):
             job: Job[Any] = Job("a", kind)
             self.assertEqual(job.decode(job.encode(value)), value)
             self.assertRaises(Permanent, job.decode, {"data": '{"amount":"-1"}'})
+
+    def test_what_would_change_is_refused(self) -> None:
+        class Login(BaseModel):
+            password: SecretStr
+
+        class Aliased(BaseModel):
+            n: int = Field(0, serialization_alias="number")
+
+        for value in Login(password=SecretStr("hush")), Aliased(n=7):
+            self.assertRaisesRegex(ValueError, "read back as", Job("a", type(value)).encode, value)
 
 
 class Mocks(unittest.TestCase):

@@ -1,14 +1,18 @@
 """The backend for django.tasks. A task is a job with the task's dotted path as its name."""
 
+import asyncio
 import dataclasses
 import functools
+import inspect
+import json
 import time
 import traceback
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, Unpack
 
 import redis
+from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.tasks import DEFAULT_TASK_QUEUE_NAME, Task, TaskContext, TaskResult, TaskResultStatus
@@ -23,6 +27,7 @@ from .. import Job, Message, Queue, Status, WorkOptions
 from .._handlers import check_result
 from .._router import unknown_job
 from .._server import Client
+from .._state import TICK
 from . import database_connections
 
 _DEFAULTS: dict[str, Any] = {
@@ -65,7 +70,8 @@ class StreamdBackend(BaseTaskBackend):
             raise InvalidTask(f"A worker could not import the task as {task.module_path}: use @task in a module.")
         result = self._result(task, "", _Arguments(list(args), dict(kwargs), time.time()))
         delay = task.run_after.timestamp() - time.time() if task.run_after else 0
-        arguments = _Arguments(result.args, result.kwargs, time.time())
+        args, kwargs = json.loads(json.dumps([result.args, result.kwargs]))  # Django lets keys become texts
+        arguments = _Arguments(list(args), dict(kwargs), time.time())
         id = Job(task.module_path, _Arguments).add(self._queue(task.queue_name), arguments, delay=delay)
         _update(result, id=id)
         task_enqueued.send(type(self), task_result=result)
@@ -97,7 +103,9 @@ class StreamdBackend(BaseTaskBackend):
         task_started.send(type(self), task_result=result)
         context = [TaskContext(task_result=result)] if task.takes_context else []
         try:
-            value = task.call(*context, *result.args, **result.kwargs)
+            value = task.func(*context, *result.args, **result.kwargs)
+            if inspect.iscoroutine(value):  # the ORM's calls come back to this thread, and its connection
+                value = async_to_sync(_until_cancelled)(value, message)
             check_result(value)
         except BaseException as error:
             if message.outcome(error) == "dead":
@@ -163,6 +171,17 @@ def _find(message: Message) -> Task:
     if not isinstance(task, Task):
         raise unknown_job(message)
     return task
+
+
+async def _until_cancelled(coroutine: Coroutine[Any, Any, object], message: Message) -> object:
+    running = asyncio.create_task(coroutine)
+    while not running.done() and not message.cancelled.is_set():
+        await asyncio.wait([running], timeout=TICK)
+    running.cancel()
+    try:
+        return await running
+    except asyncio.CancelledError:
+        raise TimeoutError("the task was cancelled") from None
 
 
 def _update(result: TaskResult, **values: object) -> None:

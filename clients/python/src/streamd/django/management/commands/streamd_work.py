@@ -18,12 +18,15 @@ class Command(BaseCommand):
         parser.add_argument("queues", nargs="*", help="the most urgent first; the default is all QUEUES")
         parser.add_argument("--backend", default="default", help="a name in the setting TASKS")
         parser.add_argument("--concurrency", type=int, help="so many tasks run at once, each in a thread")
+        parser.add_argument("--stop-timeout", type=float, help="seconds that tasks may go on at a stop; 5 by default")
         parser.add_argument("--until-empty", action="store_true", default=None, help="stop when no task is left")
         parser.add_argument("--health", metavar="HOST:PORT", help="serve /alive and /ready for probes")
 
     def handle(self, *args: object, **flags: Any) -> None:
         backend = _backend(flags["backend"])
-        options = {name: flags[name] for name in ("concurrency", "until_empty") if flags[name] is not None}
+        options = {
+            name: flags[name] for name in ("concurrency", "stop_timeout", "until_empty") if flags[name] is not None
+        }
         logger = logging.getLogger("streamd")
         if not logger.hasHandlers():  # Django's default logging has only its own loggers
             logger.addHandler(logging.StreamHandler())
@@ -32,7 +35,10 @@ class Command(BaseCommand):
             options["probe"] = _serve_health(flags["health"])
         try:
             backend.work(flags["queues"], **options)
-        except (WorkerError, TypeError, ValueError) as error:
+        except WorkerError as error:
+            advice = "; a longer --stop-timeout would let it finish" if "still runs" in str(error) else ""
+            raise CommandError(f"{error}{advice}") from error
+        except (TypeError, ValueError) as error:
             raise CommandError(error) from error
 
 
@@ -57,7 +63,7 @@ def _serve_health(address: str) -> Probe:
 
         def do_GET(self) -> None:
             health = probe.health()
-            passes = {"/alive": health.alive, "/ready": health.ready}.get(self.path)
+            passes = {"/alive": health.alive, "/ready": health.ready}.get(self.path.partition("?")[0])
             self.send_response({True: 200, False: 503, None: 404}[passes])
             self.send_header("Content-Type", "text/plain; charset=utf-8")
             self.end_headers()
