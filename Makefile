@@ -52,7 +52,7 @@ bench-release: ## the cost of a write beside the last release: needs valgrind an
 
 bench-workers: build ## the speed of the worker libraries beside asynq, BullMQ and Celery
 	go run -C tests/queuebench . $(CURDIR)/bin/streamd redis-server
-	go test -C tests/integration/clients -run '^$$' -bench Libraries -benchtime 5x
+	TESTS=all go test -C tests/integration/clients -run '^$$' -bench Libraries -benchtime 5x
 
 bench-suite: build ## all loads of one server, into bin/benchmarks.md: half an hour, Linux
 	packaging/install-bench-tools

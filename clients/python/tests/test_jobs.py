@@ -6,6 +6,7 @@ import logging
 import pickle
 import threading
 import time
+import unittest
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
@@ -280,6 +281,15 @@ class Errors(Case):
         self.queue.add({"n": 1})
         self.drain(handle, backoff=[0])
         self.assertEqual((seen, self.errors()), ([1, 1, 2], ["Permanent: no card"]))
+
+
+class Cancellation(unittest.TestCase):
+    def test_each_message_has_one_event(self) -> None:
+        given = threading.Event()
+        first, second = Message("s", "1-0", {}), Message("s", "2-0", {})
+        first.cancelled.set()
+        self.assertEqual((first.cancelled.is_set(), second.cancelled.is_set()), (True, False))
+        self.assertIs(Message("s", "3-0", {}, 1, given).cancelled, given)
 
 
 class States(Case):

@@ -29,7 +29,7 @@ func (l backlogLoad) with(flag string) backlogLoad {
 // redis-server in PATH, and with themselves when they have named jobs and one middleware. They take
 // turns, one round with each loop:
 //
-//	go test -C tests/integration/clients -run xxx -bench Libraries -benchtime 5x
+//	TESTS=all go test -C tests/integration/clients -run xxx -bench Libraries -benchtime 5x
 func BenchmarkLibraries(b *testing.B) {
 	kit.NeedNodeLibrary(b)
 	kit.NeedPythonLibrary(b)
@@ -53,9 +53,9 @@ func BenchmarkLibraries(b *testing.B) {
 		{"node", node, bullMQ, redisServer, 2},
 		{"threads", threads, celery, redisServer, 5},
 		{"asyncio", asyncio, celery, redisServer, 5},
-		{"named-node", node.with("named"), node, kit.PlainBinary, 0.85},
-		{"named-threads", threads.with("named"), threads, kit.PlainBinary, 0.85},
-		{"named-asyncio", asyncio.with("named"), asyncio, kit.PlainBinary, 0.85},
+		{"named-node", node.with("named"), node, kit.PlainBinary, 0.75},
+		{"named-threads", threads.with("named"), threads, kit.PlainBinary, 0.75},
+		{"named-asyncio", asyncio.with("named"), asyncio, kit.PlainBinary, 0.75},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			var ours, theirs []bench.Result

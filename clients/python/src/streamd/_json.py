@@ -97,6 +97,8 @@ def convert(value: Any, kind: Any, path: str) -> Any:
     """Gives decoded JSON a type. ValueError means a wrong value, TypeError an unsupported type."""
     if type(value) is kind or kind is Any or kind is object:
         return value
+    if type(value) is dict and type(kind) is type and hasattr(kind, "__dataclass_fields__"):  # most payloads
+        return _record(value, kind, kind, path)
     origin: Any = get_origin(kind) or kind
     args = get_args(kind)
     if origin in (Union, UnionType):
@@ -208,7 +210,8 @@ def _record(members: dict[str, Any], kind: Any, origin: Any, path: str) -> Any:
     values = {}
     for name, (hint, required) in _layout(kind).items():
         if name in members:
-            values[name] = convert(members[name], hint, f"{path}.{name}")
+            member = members[name]
+            values[name] = member if type(member) is hint else convert(member, hint, f"{path}.{name}")
         elif required:
             raise ValueError(f"{path}.{name} is missing")
     return origin(**values)
