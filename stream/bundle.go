@@ -58,6 +58,14 @@ func (s *Stream) disk() *bundleList {
 // Bundled reports whether some entries are in bundles. They are always the oldest ones.
 func (s *Stream) Bundled() bool { return s.disk() != nil }
 
+// HasBundles reports whether the stream has bundles of entries, or of delayed entries.
+func (s *Stream) HasBundles() bool {
+	return s.ext != nil && (s.ext.disk != nil || s.ext.delayDisk != nil)
+}
+
+// AllDiskBytes returns the size of the entries and the delayed entries in bundles.
+func (s *Stream) AllDiskBytes() int64 { return s.DiskBytes() + s.DelayedDiskBytes() }
+
 func (s *Stream) diskSums() bundleSums {
 	if l := s.disk(); l != nil {
 		return l.bundleSums
@@ -89,12 +97,18 @@ func (s *Stream) Source() Source {
 	if l := s.disk(); l != nil {
 		return l.source
 	}
+	if l := s.delayDisk(); l != nil {
+		return l.source
+	}
 	return nil
 }
 
 // SetSource makes the stream read its bundles from src.
 func (s *Stream) SetSource(src Source) {
 	if l := s.disk(); l != nil {
+		l.source = src
+	}
+	if l := s.delayDisk(); l != nil {
 		l.source = src
 	}
 }
@@ -215,11 +229,15 @@ func (s *Stream) repack(first, last ID) (blocks []*block) {
 // Unbundled returns a stream with the same content and all entries in memory, or s if it has no
 // bundles. The result may share memory with s: it is only for reading, until s changes.
 func (s *Stream) Unbundled() *Stream {
-	if !s.Bundled() {
+	if !s.HasBundles() {
 		return s
 	}
-	c, ext := *s, *s.ext
-	c.ext, ext.disk = &ext, nil
+	c := *s
+	c.ext = s.withDelayedInMemory()
+	if !s.Bundled() {
+		return &c
+	}
+	c.ext.disk = nil
 	c.tree, c.nodes = btrees.New(itemLess), nodeList{}
 	s.eachNode(MinID, func(n *node) bool {
 		c.nodes.push(*n, c.epoch)

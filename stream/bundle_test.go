@@ -66,7 +66,7 @@ func bundlesRun(seed uint64, disturb bool) (encoded []byte, err error) {
 	var images []follower
 	for op := range 300 {
 		f := &all[r.IntN(len(all))]
-		if err = errors.Join(modelOp(r, f, lim, kinds), bundleOp(r, f, src)); err != nil {
+		if err = errors.Join(modelOp(r, f, lim, kinds), bundleOp(r, f, src), delayedBundleOp(r, f, src)); err != nil {
 			return nil, fmt.Errorf("op %d: %w", op, err)
 		}
 		switch pick := r.IntN(30); {

@@ -14,8 +14,10 @@ type BundleInfo struct {
 	DataBytes   int64 // of the live entries
 	StoredBytes int64 // of all blocks, uncompressed
 	Letters     bool  // some entry had LetterField when the bundle was made
+	Delayed     bool  // the bundle has delayed entries
 
-	state *bundleState
+	state   *bundleState // nil if Delayed
+	delayed *delayBundle // nil unless Delayed
 }
 
 // BlockInfo describes the live entries in block N of a bundle.
@@ -27,7 +29,7 @@ type BlockInfo struct {
 }
 
 func (b *bundleState) info() BundleInfo {
-	return BundleInfo{b.name, b.first, b.last, int64(b.live), int64(b.data), int64(b.stored), b.letters, b}
+	return BundleInfo{b.name, b.first, b.last, int64(b.live), int64(b.data), int64(b.stored), b.letters, false, b, nil}
 }
 
 // Bundles yields the bundles with entries at or above `from`, in ascending order. It reads none of
@@ -37,6 +39,19 @@ func (s *Stream) Bundles(from ID) iter.Seq[BundleInfo] {
 		for b := range s.disk().from(from) {
 			if !yield(b.info()) {
 				return
+			}
+		}
+	}
+}
+
+// AllBundles yields the bundles of the entries, and then those of the delayed entries.
+func (s *Stream) AllBundles() iter.Seq[BundleInfo] {
+	return func(yield func(BundleInfo) bool) {
+		for _, bundles := range [...]iter.Seq[BundleInfo]{s.Bundles(MinID), s.DelayedBundles(MinID)} {
+			for b := range bundles {
+				if !yield(b) {
+					return
+				}
 			}
 		}
 	}
@@ -65,10 +80,23 @@ func (s *Stream) BundleAt(position int64) (info BundleInfo, before int64, ok boo
 // Blocks yields the blocks with entries at or above `from`, in ascending order. d is the bundle's
 // directory.
 func (b BundleInfo) Blocks(d *Directory, from ID) iter.Seq[BlockInfo] {
-	return b.state.blocks(d, b.state.blockFrom(d, from), 1)
+	if !b.Delayed {
+		return b.state.blocks(d, b.state.blockFrom(d, from), 1)
+	}
+	return func(yield func(BlockInfo) bool) {
+		x := b.delayed
+		for i := x.liveFrom(x.search(from)); i < x.to; {
+			n := blockOf(d, i)
+			if !yield(x.blockInfo(d, n)) {
+				return
+			}
+			i = x.liveFrom(int(d.blocks[n].ordinal + d.blocks[n].live))
+		}
+	}
 }
 
-// BlocksDown yields the blocks with entries at or below `from`, in descending order.
+// BlocksDown yields the blocks with entries at or below `from`, in descending order. b must not
+// be Delayed.
 func (b BundleInfo) BlocksDown(d *Directory, from ID) iter.Seq[BlockInfo] {
 	return b.state.blocks(d, b.state.blockUpTo(d, from), -1)
 }

@@ -43,7 +43,7 @@ func (s *Stream) Check() error {
 		err = fmt.Errorf("memory is %d, blocks take %d", s.memory, memory)
 	}
 	if s.ext != nil {
-		err = errors.Join(err, s.ext.delayed.check())
+		err = errors.Join(err, s.ext.delayed.check(), s.checkDelayDisk())
 	}
 	return errors.Join(err, s.check(nil), s.idmp.check())
 }

@@ -263,7 +263,7 @@ func (d *decoder) body(h *payload, version uint64) (*Stream, error) {
 			return nil, err
 		}
 	}
-	if version < 6 && s.Bundled() != (version == 5) || s.Bundled() && !d.bundled {
+	if version < 6 && s.Bundled() != (version == 5) || s.HasBundles() && !d.bundled {
 		return nil, damaged("bundles are not expected here")
 	}
 	if s.oldest() != nil || s.Bundled() {

@@ -18,8 +18,8 @@ const (
 	maxPromised = 1<<53 - PromisedSeq
 )
 
-// delayQueue holds the delayed entries of a stream, ordered by the ids promised for them. The
-// entries are stored in pages. Copies of a stream share the pages, as they share blocks.
+// delayQueue holds the delayed entries that a stream has in memory, ordered by the ids promised for
+// them. The entries are stored in pages. Copies of a stream share the pages, as they share blocks.
 type delayQueue struct {
 	pages    *btrees.Tree[delayItem] // nil until there is a page
 	epoch    uint64
@@ -28,6 +28,7 @@ type delayQueue struct {
 	n        int64
 	memory   int64    // bytes of the pages
 	views    [][]byte // memory for results of TakeDelayed
+	cursor   *Cursor  // likewise, for entries on disk
 }
 
 // delayItem is a page in the tree. The ids of its entries are at least `from`, and lower than the
@@ -41,6 +42,7 @@ func (q *delayQueue) fork() delayQueue {
 	q.epoch++
 	c := *q
 	c.views = nil
+	c.cursor = nil
 	if q.pages != nil {
 		c.pages = btrees.Copy(q.pages)
 	}
@@ -71,13 +73,19 @@ func (s *Stream) NumDelayed() int64 {
 	if s.ext == nil {
 		return 0
 	}
+	if l := s.ext.delayDisk; l != nil {
+		return s.ext.delayed.n + l.live
+	}
 	return s.ext.delayed.n
 }
 
-// DelayedBytes returns the memory of the delayed entries.
+// DelayedBytes returns the memory of the delayed entries. Those in bundles count with their index.
 func (s *Stream) DelayedBytes() int64 {
 	if s.ext == nil {
 		return 0
+	}
+	if l := s.ext.delayDisk; l != nil {
+		return s.ext.delayed.memory + l.memory
 	}
 	return s.ext.delayed.memory
 }
@@ -86,6 +94,9 @@ func (s *Stream) DelayedBytes() int64 {
 func (s *Stream) FirstDelayed() (id ID, ok bool) {
 	if s.ext == nil {
 		return ID{}, false
+	}
+	if s.FirstDelayedIsOnDisk() {
+		return s.ext.delayDisk.first, true
 	}
 	return s.ext.delayed.first, s.ext.delayed.n > 0
 }
@@ -104,6 +115,9 @@ func (s *Stream) TakeDelayed() (e DelayedEntry, ok bool) {
 	if s.NumDelayed() == 0 {
 		return e, false
 	}
+	if s.FirstDelayedIsOnDisk() {
+		return s.takeFromDisk(), true
+	}
 	q := &s.ext.delayed
 	x := q.front()
 	at := x.page.at(x.page.buf, int(x.page.start))
@@ -117,9 +131,8 @@ func (s *Stream) TakeDelayed() (e DelayedEntry, ok bool) {
 // MoveDelayed makes a delayed entry due at the time of the id `to`, which must come from PromiseID.
 // The entry keeps its name, and its deadline keeps its distance from the due time.
 func (s *Stream) MoveDelayed(id, to ID) {
-	x, at, _ := s.findDelayed(id)
-	fields, note := appendTexts(nil, slices.Clone(x.page.texts(at)))
-	s.ext.delayed.remove(x, at)
+	fields, note := s.delayedTexts(id)
+	s.removeDelayed(id)
 	terms := s.takeDelayedTerms(id)
 	if terms.DeadlineMS != 0 && terms.DeadlineMS != Forever {
 		terms.DeadlineMS = min(max(terms.DeadlineMS-int64(id.MS), 0)+int64(to.MS), Forever)
@@ -130,20 +143,22 @@ func (s *Stream) MoveDelayed(id, to ID) {
 
 // DelayedFields returns a copy of the fields of a delayed entry, nil if there is no such entry.
 func (s *Stream) DelayedFields(id ID) (fields [][]byte) {
-	if x, at, ok := s.findDelayed(id); ok {
-		fields, _ = appendTexts(nil, slices.Clone(x.page.texts(at)))
-	}
+	fields, _ = s.delayedTexts(id)
 	return fields
 }
 
 // IsDelayed reports whether id belongs to a delayed entry.
 func (s *Stream) IsDelayed(id ID) bool {
-	_, _, ok := s.findDelayed(id)
-	return ok
+	if _, _, ok := s.findDelayed(id); ok {
+		return true
+	}
+	b, _ := s.delayDisk().find(id)
+	return b != nil
 }
 
+// findDelayed looks for a delayed entry in memory.
 func (s *Stream) findDelayed(id ID) (x delayItem, at delayPos, ok bool) {
-	if s.NumDelayed() == 0 || id.Less(s.ext.delayed.first) || id.Seq < PromisedSeq {
+	if s.ext == nil || s.ext.delayed.n == 0 || id.Less(s.ext.delayed.first) || id.Seq < PromisedSeq {
 		return x, at, false
 	}
 	x, _ = s.ext.delayed.floor(id)
@@ -151,27 +166,32 @@ func (s *Stream) findDelayed(id ID) (x delayItem, at delayPos, ok bool) {
 	return x, at, ok
 }
 
-// CancelDelayed removes a delayed entry, and reports whether it existed.
+// CancelDelayed removes a delayed entry, and reports whether it existed. It reads no bundle.
 func (s *Stream) CancelDelayed(id ID) bool {
-	x, at, ok := s.findDelayed(id)
+	ok := s.removeDelayed(id)
 	if ok {
-		s.ext.delayed.remove(x, at)
 		s.takeDelayedTerms(id)
 	}
 	return ok
 }
 
+// removeDelayed is CancelDelayed, but leaves the terms.
+func (s *Stream) removeDelayed(id ID) bool {
+	if x, at, ok := s.findDelayed(id); ok {
+		s.ext.delayed.remove(x, at)
+		return true
+	}
+	b, i := s.delayDisk().find(id)
+	if b != nil {
+		s.removeDelayedRow(b, i)
+	}
+	return b != nil
+}
+
 // EachDelayed calls visit for the delayed entries from an id on, in the order in which they are
 // due, until visit returns false.
 func (s *Stream) EachDelayed(from ID, visit func(id ID, fields [][]byte) bool) {
-	if s.NumDelayed() == 0 {
-		return
-	}
-	var fields [][]byte
-	s.ext.delayed.each(from, func(p *delayPage, at delayPos) bool {
-		fields, _ = appendTexts(fields[:0], p.texts(at))
-		return visit(at.id, fields)
-	})
+	s.eachDelayedEntry(from, func(id ID, fields [][]byte, _ []byte) bool { return visit(id, fields) })
 }
 
 // each visits the entries from an id on, in order. It changes nothing, so it may be used with an
@@ -336,12 +356,15 @@ func (q *delayQueue) remove(x delayItem, at delayPos) {
 		}
 		p.drop(at)
 	}
-	if at.id != q.first {
-		return
+	if at.id == q.first {
+		q.findFirst()
 	}
+}
+
+func (q *delayQueue) findFirst() {
 	q.first = (ID{})
 	if q.n > 0 {
-		p = q.front().page
+		p := q.front().page
 		q.first = p.at(p.buf, int(p.start)).id
 	}
 }

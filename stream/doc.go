@@ -24,6 +24,11 @@
 // method reads a block only for entries in it: whole blocks and bundles are counted and trimmed
 // unread. Append, Encode and Freeze read nothing.
 //
+// BundleDelayed moves a range of the delayed entries into a bundle, sorted by id. The stream keeps
+// their ids (delayindex.go), so it finds, counts and cancels them without a read. The ranges of
+// these bundles overlap, and their heads are merged as the entries fall due (delayread.go).
+// MergeDelayed rewrites bundles, so that fewer overlap.
+//
 // # Who may touch a stream
 //
 // A Stream has no lock: whoever holds the executor's lock may use it. Freeze makes an image that another goroutine may read

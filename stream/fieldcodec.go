@@ -23,7 +23,8 @@ const (
 	tagRevisedSchedules = tagExplicitIDs + 1      // like tagSchedules
 	tagRevisedTotals    = tagRevisedSchedules + 1 // instead of tagTotals, if one of the totals needs it
 	tagBundles          = tagRevisedTotals + 1    // see bundlecodec.go
-	lastTag             = tagBundles
+	tagDelayBundles     = tagBundles + 1          // see delaycodec.go
+	lastTag             = tagDelayBundles
 )
 
 // Flags of a schedule in the encoding.
@@ -36,7 +37,7 @@ const (
 func (x *extension) hasFields() bool {
 	return x != nil && (x.hasTaggedCounters() || x.terms.hasMarks() ||
 		x.terms.len() > 0 || x.schedules != nil && x.schedules.byNext.n > 0 ||
-		len(x.totals) > 0 || x.history != nil || x.explicitIDs || x.disk != nil)
+		len(x.totals) > 0 || x.history != nil || x.explicitIDs || x.disk != nil || x.delayDisk != nil)
 }
 
 func (x *extension) hasTaggedCounters() bool {
@@ -81,6 +82,7 @@ func (e *encoder) fields(s *Stream) {
 	e.schedules(s, tagRevisedSchedules)
 	e.totals(x.totals, tagRevisedTotals)
 	e.bundles(x.disk)
+	e.delayBundles(x.delayDisk)
 	e.item(tagEnd)
 	e.endField()
 }
@@ -179,6 +181,8 @@ func (d *decoder) fields(s *Stream) error {
 			s.ext.explicitIDs = true
 		case tag == tagBundles:
 			r.bundles(s, d.source)
+		case tag == tagDelayBundles:
+			before = r.delayBundles(s, d.source, before)
 		case tag >= tagTables:
 			before = r.table(s.ownTerms().tables()[tag-tagTables], before)
 		}

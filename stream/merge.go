@@ -100,7 +100,7 @@ func (s *Stream) mergeDelayed(older *Stream) {
 		return
 	}
 	q := &s.extend().delayed
-	q.promised = max(q.promised, older.ext.delayed.promised, uint64(q.n+older.NumDelayed()))
+	q.promised = max(q.promised, older.ext.delayed.promised, uint64(s.NumDelayed()+older.NumDelayed()))
 	for e, more := older.TakeDelayed(); more; e, more = older.TakeDelayed() {
 		x, isRun := older.ScheduleOf(e.ID)
 		if _, known := s.Schedule(x.Name); isRun && known || !isRun && s.hasDelayed(&e) {

@@ -46,6 +46,7 @@ type extension struct {
 	totals    []*totals.Total
 	history   *History    // nil without TRACE
 	disk      *bundleList // nil without bundles
+	delayDisk *delayDisk  // nil without bundles of delayed entries
 
 	explicitIDs bool // see ExplicitIDs
 }
@@ -68,6 +69,7 @@ func (x *extension) fork() *extension {
 	c := *x
 	c.delayed, c.terms, c.schedules = x.delayed.fork(), x.terms.fork(), x.schedules.fork()
 	c.totals, c.history, c.disk = forkTotals(x.totals), x.history.fork(), x.disk.fork()
+	c.delayDisk = x.delayDisk.fork()
 	return &c
 }
 

@@ -29,7 +29,7 @@ const (
 // entries.
 func (s *Stream) Small() bool {
 	return s.packed <= maxSmallBytes && s.memory <= maxSmallRoom && s.nodes.count <= maxSmallNodes && s.idmp.memory <= maxSmallBytes &&
-		(s.ext == nil || s.ext.delayed.n == 0 && s.ext.terms.len() <= maxSmallTerms && s.ext.options.SizeBytes() <= maxSmallBytes &&
+		(s.ext == nil || s.NumDelayed() == 0 && s.ext.terms.len() <= maxSmallTerms && s.ext.options.SizeBytes() <= maxSmallBytes &&
 			len(s.ext.totals) == 0 && s.ext.disk == nil && s.ext.history.DataBytes() <= maxSmallBytes)
 }
 

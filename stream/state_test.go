@@ -64,6 +64,7 @@ var (
 		"explicitIDs": func(s *Stream) { s.SetExplicitIDs(true) },
 		"history":     func(s *Stream) { s.BeginHistory(1) },
 		"disk":        func(s *Stream) { s.MakeBundle(newShelf(), 1<<20, true) },
+		"delayDisk":   func(s *Stream) { s.BundleDelayed(newShelf(), MinID, 1<<20) },
 
 		"delayed": nil,
 	}
@@ -71,7 +72,7 @@ var (
 		"pages":    func(s *Stream) { s.TakeDelayed() },
 		"promised": func(s *Stream) { s.ext.delayed.promised++ },
 
-		"epoch": nil, "first": nil, "n": nil, "memory": nil, "views": nil,
+		"epoch": nil, "first": nil, "n": nil, "memory": nil, "views": nil, "cursor": nil,
 	}
 )
 

@@ -97,7 +97,7 @@ func (s *Stream) SizeBytes() int64 {
 		}
 	}
 	if s.ext != nil {
-		size += extensionBytes + s.ext.options.SizeBytes() + s.ext.delayed.memory + s.ext.terms.sizeBytes() + s.ext.schedules.sizeBytes()
+		size += extensionBytes + s.ext.options.SizeBytes() + s.DelayedBytes() + s.ext.terms.sizeBytes() + s.ext.schedules.sizeBytes()
 		size += totalsBytes(s.ext.totals) + s.ext.history.sizeBytes() + s.diskSums().memory
 	}
 	return size

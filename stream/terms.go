@@ -100,7 +100,7 @@ func (s *Stream) ownTerms() *terms {
 
 // Timed reports whether the stream has, or may have, delayed entries, deadlines, names or totals.
 func (s *Stream) Timed() bool {
-	return s.ext != nil && (s.ext.delayed.n > 0 || s.ext.terms != nil || s.ext.totals != nil)
+	return s.ext != nil && (s.ext.delayed.n > 0 || s.ext.delayDisk != nil || s.ext.terms != nil || s.ext.totals != nil)
 }
 
 // SetTerms gives terms to the entry id of the stream. A deadline replaces the entry's old one. A
