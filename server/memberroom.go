@@ -23,7 +23,7 @@ func measureRoom(n *session.Node, maxMemory int64) facts.Room {
 		size := facts.Size{Memory: m.SizeBytes()}
 		_, movable := m.EntryBytes()
 		if spills {
-			size.Memory -= movable
+			size.Memory -= movable + m.MovableDelayedBytes()
 		}
 		room.Shards = append(room.Shards, size)
 		if m.HasBundles() {

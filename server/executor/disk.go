@@ -39,6 +39,8 @@ type diskReads struct {
 	turns   *pieceScheduler
 	sooner  func() // see Options.Sooner
 
+	arrivals arrivals
+
 	reader *coldread.Reader // nil: there are no bundle files
 	spare  *coldread.Job    // an empty Job for the next command; may be nil
 	// shared is the Job of the transaction or script under way; nil: it has no bundles to read.

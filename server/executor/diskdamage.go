@@ -6,7 +6,7 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/server/internal/spill"
-	"github.com/streamd/streamd/stream"
+	"github.com/streamd/streamd/server/machine"
 )
 
 // listDamage adds the damaged parts of a stream to the op of XDAMAGED. For a query it also adds the
@@ -21,9 +21,12 @@ func listDamage(ex *Executor, c *call) error {
 	for _, d := range ex.options.Bundles.Damaged() {
 		byName[d.Name] = append(byName[d.Name], d)
 	}
-	for b := range o.Stream.Bundles(stream.MinID) {
+	for b := range o.Stream.AllBundles() {
 		for _, d := range byName[b.Name] {
 			op.IDs, op.Numbers = append(op.IDs, b.First), append(op.Numbers, int64(d.Block))
+			if b.Delayed {
+				op.N[machine.DamagedDelayedParts]++
+			}
 			if !op.Kind.Writes() {
 				op.Args = append(op.Args, []byte(d.File))
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/coldread"
+	"github.com/streamd/streamd/server/internal/spill"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
@@ -26,9 +27,10 @@ type dueStream struct {
 // dueLoad is the state of a stream's timed work while it waits for blocks.
 type dueLoad struct {
 	load
-	paused  bool          // the work found a damaged block; commands do not wait for it
-	retryAt time.Duration // uptime at the next attempt
-	waiting []*task       // commands that wait for the load
+	paused   bool          // the work found a damaged block; commands do not wait for it
+	retryAt  time.Duration // uptime at the next attempt
+	withheld withholding   // of the last op; additions wait, so that the ids keep their order
+	waiting  []*task       // commands that wait for the load
 	// blocked lists the group and consumer of each read that was blocked at the first attempt.
 	// These consumers count as seen even if their reads time out during the load.
 	blocked [][]byte
@@ -45,13 +47,26 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	if l != nil && l.job != nil {
 		j, waiting = l.job, append(waiting, l.blocked...)
 	}
+	withheld, run, onDisk := notWithheld, sh.StreamDueWithin, int64(0)
+	if streams.DueOnDisk(sh.Machine.StreamAt(db, key), d.clock.nowMS) {
+		withheld = d.arrivals.ask(sh, db, key)
+		onDisk = delayedDiskBytes(sh, db, key)
+	}
+	if withheld != notWithheld {
+		run = sh.StreamDueWithheld
+	}
 	op := &d.dueOp
 	op.Kind, op.DB, op.Key = machine.StreamDue, db, key
-	err := d.attemptOp(j, sh, nil, op, func() { more = sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, d.clock.nowMS) })
+	err := d.attemptOp(j, sh, nil, op, func() { more = run(db, key, waiting, outOfMemory, steps, d.clock.nowMS) })
 	op.Key = nil
 	if err == nil {
 		j.Forget()
 		delete(d.due, dueStream{sh, db, string(key)})
+		if withheld != notWithheld {
+			d.due[dueStream{sh, db, string(key)}] = &dueLoad{withheld: withheld, retryAt: d.clock.uptime}
+		} else if onDisk > 0 {
+			d.arrivals.unadmitted += onDisk - delayedDiskBytes(sh, db, key)
+		}
 		return more
 	}
 	name := dueStream{sh, db, string(key)}
@@ -63,6 +78,7 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 		d.due[name] = l
 	}
 	rescheduleKey(sh, db, key, d.clock.nowMS+duePause.Milliseconds())
+	l.withheld = notWithheld
 	if err == coldread.ErrNotLoaded {
 		l.job = j
 		d.startLoad(&l.load, func() { d.dueLoaded(name, l) })
@@ -122,6 +138,19 @@ func (d *diskReads) loadingDue(sh *shard.Shard, db int, key []byte) *dueLoad {
 	return nil
 }
 
+// overtakesWithheld reports whether a command has to wait for delayed entries that are due, and are
+// still on disk. At the memory limit, workers and their scripts go on.
+func (d *diskReads) overtakesWithheld(sh *shard.Shard, db int, key []byte, spec *command.Spec) bool {
+	l := d.due[dueStream{sh, db, string(key)}]
+	if l == nil || l.withheld == notWithheld || !streams.DueOnDisk(sh.Machine.StreamAt(db, key), d.clock.nowMS) {
+		return false
+	}
+	if l.withheld == withheldForWriter {
+		return addsEntries(spec)
+	}
+	return spec.Traits.Has(command.Appends) && d.arrivals.pressure.memory.MemoryRefuses(sh.Machine, db) == nil
+}
+
 // mustWait reports whether a command waits for a load: its own, or that of timed work whose
 // result it has to see. Most appends do not wait for timed work, and remedies only briefly.
 func (d *diskReads) mustWait(c *call) bool {
@@ -141,6 +170,11 @@ func (d *diskReads) mustWait(c *call) bool {
 		keys, _ := spec.KeysOf(q.Args, c.keys[:0])
 		c.keys = keys[:0]
 		for _, key := range keys {
+			if d.overtakesWithheld(c.shard, s.DB, key, spec) {
+				d.tasks.waitUntil(c, d.clock.uptime+spill.Poll)
+				d.sooner()
+				return true
+			}
 			l := d.loadingDue(c.shard, s.DB, key)
 			if l == nil || spec.Traits.Has(command.Appends) && !streams.AddAwaitsDue(c.shard.Machine, s.DB, key, d.clock.nowMS) {
 				continue

@@ -104,6 +104,7 @@ func (ex *Executor) makeDiskParts() {
 	ex.disk = diskReads{
 		host: h, node: node, clock: clock, logger: o.Logger, workers: ex.workers,
 		tasks: &ex.tasks, parked: &ex.parked, turns: &ex.turns, sooner: o.Sooner,
+		arrivals: arrivals{pressure: &ex.pressure},
 	}
 	if o.Bundles != nil {
 		node.Disk = ex.spill

@@ -105,7 +105,7 @@ func dumpsBundles(c *call, op *machine.Op) bool {
 		return false
 	}
 	o := op.Peek(c.shard.Machine, op.Key)
-	return o != nil && o.Type() == machine.TypeStream && o.Stream.Bundled()
+	return o != nil && o.Type() == machine.TypeStream && o.Stream.HasBundles()
 }
 
 // boundDump refuses the DUMP of a bundled stream that is too large for a reply. It reads no bundle.

@@ -150,7 +150,7 @@ func (k KeyRef) Stream() *Object {
 		return nil
 	}
 	hash := k.m.hash(k.key)
-	if o := k.home.keys.bucket(hash).find(hash, []byte(k.key)); o != nil && o.kind == TypeStream && o.Stream.Bundled() {
+	if o := k.home.keys.bucket(hash).find(hash, []byte(k.key)); o != nil && o.kind == TypeStream && o.Stream.HasBundles() {
 		return o
 	}
 	return nil
@@ -194,8 +194,12 @@ func (m *Machine) AskForBundles(op *Op) (loaded bool) {
 		return true
 	}
 	s, loaded := o.Stream, true
-	for b := range s.Bundles(op.IDs[0]) {
-		if op.IDs[1].Less(b.First) {
+	parts := s.Bundles(op.IDs[0])
+	if op.Flags&BundleDelayed != 0 {
+		parts = s.MergedParts(op.IDs, op.N[BundleMostBytes])
+	}
+	for b := range parts {
+		if !b.Delayed && op.IDs[1].Less(b.First) {
 			break
 		}
 		var d *stream.Directory
@@ -204,6 +208,9 @@ func (m *Machine) AskForBundles(op *Op) (loaded bool) {
 			continue
 		}
 		for block := range b.Blocks(d, stream.MinID) {
+			if b.Last.Less(block.First) {
+				break
+			}
 			loaded = ReadIfPossible.Read(s, func() { s.Source().Block(d, block.N) }) && loaded
 		}
 	}

@@ -86,7 +86,7 @@ func (m *Machine) tookStreams(next *Machine) {
 	m.disk.moves++
 	m.UseBundles(m.disk.source)
 	if w := m.disk.walk; w != nil {
-		w.streams, w.from = m.listBundled(), stream.ID{}
+		w.streams, w.at = m.listBundled(), walkPosition{}
 	}
 }
 

@@ -57,7 +57,7 @@ func appendBundleList(b []byte, names []stream.BundleName) []byte {
 }
 
 func appendBundleNames(names []stream.BundleName, s *stream.Stream) []stream.BundleName {
-	for b := range s.Bundles(stream.ID{}) {
+	for b := range s.AllBundles() {
 		names = append(names, b.Name)
 	}
 	return names
@@ -71,7 +71,7 @@ func sortedNames(names []stream.BundleName) []stream.BundleName {
 // bundleNames returns the bundles of the keys, sorted, each once.
 func (k *Taken) bundleNames() (names []stream.BundleName) {
 	for i := range k.frozen {
-		if s := k.frozen[i].stream; s != nil && s.Bundled() {
+		if s := k.frozen[i].stream; s != nil && s.HasBundles() {
 			names = appendBundleNames(names, s)
 		}
 	}

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/streamd/streamd/stream"
@@ -11,8 +12,15 @@ import (
 // that were made since the walk began.
 type BundleWalk struct {
 	m       *Machine
-	streams []*Object // still to visit
-	from    stream.ID // where the walk continues in streams[0]
+	streams []*Object    // still to visit
+	at      walkPosition // in streams[0]
+}
+
+// walkPosition is where a walk continues in a stream. The first id of a bundle only rises, so the
+// walk misses none, but may visit one twice.
+type walkPosition struct {
+	delayed bool // the bundles of the entries are done
+	from    stream.ID
 }
 
 // WalkBundles begins a walk, which replaces the one under way.
@@ -25,21 +33,29 @@ func (m *Machine) WalkBundles() *BundleWalk {
 	return w
 }
 
-// Step visits about count bundles, those of a stream in order, and reports whether none are left.
+// Step visits about count bundles, those of a stream as AllBundles orders them, and reports whether
+// none are left.
 func (w *BundleWalk) Step(count int, visit func(*Object, stream.BundleInfo)) (done bool) {
-	for ; len(w.streams) > 0; w.streams, w.from = w.streams[1:], (stream.ID{}) {
+	for ; len(w.streams) > 0; w.streams, w.at = w.streams[1:], (walkPosition{}) {
 		o := w.streams[0]
 		count--
 		if o.StreamBody == nil {
 			continue
 		}
-		for b := range o.Stream.Bundles(w.from) {
-			count--
-			if count < 0 {
-				w.from = b.First
-				return false
+		visitAll := func(bundles iter.Seq[stream.BundleInfo]) bool {
+			for b := range bundles {
+				count--
+				if count < 0 {
+					w.at = walkPosition{b.Delayed, b.First}
+					return false
+				}
+				visit(o, b)
 			}
-			visit(o, b)
+			w.at = walkPosition{delayed: true}
+			return true
+		}
+		if !w.at.delayed && !visitAll(o.Stream.Bundles(w.at.from)) || !visitAll(o.Stream.DelayedBundles(w.at.from)) {
+			return false
 		}
 	}
 	w.streams = nil

@@ -72,7 +72,7 @@ func (f *Frozen) payload(p *Params, flags Flags) ([]byte, error) {
 	switch {
 	case flags&WholeStream == 0 || f.kind != TypeStream:
 		return valueTypes[f.kind].dump(f, p)
-	case f.stream.SizeBytes() > 2*MaxStringBytes || f.stream.DiskBytes() > MaxStringBytes:
+	case f.stream.SizeBytes() > 2*MaxStringBytes || f.stream.AllDiskBytes() > MaxStringBytes:
 		return nil, resp.ErrStringTooLong // finding that out by writing it may take seconds
 	}
 	return rdb.EncodeWhole(f.stream, f.groups), nil

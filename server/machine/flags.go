@@ -261,6 +261,12 @@ const BundleTail Flags = 1 << 0
 // RewriteBlock makes StreamRewrite take a block in memory instead of bundles.
 const RewriteBlock Flags = 1 << 0
 
+// BundleDelayed makes StreamBundle and StreamRewrite take delayed entries.
+const BundleDelayed Flags = 1 << 1
+
+// DueWithheld makes StreamDue leave the delayed entries on disk, and those that are due after them.
+const DueWithheld Flags = 1 << 0
+
 // SlotRulesOn makes SetSlotRules turn the rules on.
 const SlotRulesOn Flags = 1 << 0
 

@@ -115,7 +115,7 @@ func (o *Object) freeze(db int) Frozen {
 func (img *Image) take(o *Object) { img.add(o, o.home.frozen) }
 
 func (img *Image) add(o *Object, db int) {
-	if o.counted > mostEncoded || o.kind == TypeStream && o.Stream.Bundled() {
+	if o.counted > mostEncoded || o.kind == TypeStream && o.Stream.HasBundles() {
 		img.ready.frozen = append(img.ready.frozen, o.freeze(db))
 		return
 	}

@@ -23,7 +23,7 @@ import (
 // - version 4: the same for Fields4 and Flags4, or it has the flag Corrected
 // - version 5: the same for Fields5 and Flags5, or it has the flag Corrected5
 // - version 6: the same for Fields6 and Flags6, or it has the flag Corrected6
-// - version 7: it has the flag Corrected7
+// - version 7: the same for Fields7 and Flags7, or it has the flag Corrected7
 //
 // Ops of kinds that came after the first release have at least version 2.
 type OpSpec struct {
@@ -43,9 +43,9 @@ type OpSpec struct {
 	Seed   func(op *Op, random int64)
 	Sequel Sequel // nil: the op is complete by itself
 
-	Fields, Fields2, Fields3, Fields4, Fields5, Fields6 OpFields
-	Flags, Flags2, Flags3, Flags4, Flags5, Flags6       []OpFlag
-	Since                                               int // feature level that added the kind, if 3 or later
+	Fields, Fields2, Fields3, Fields4, Fields5, Fields6, Fields7 OpFields
+	Flags, Flags2, Flags3, Flags4, Flags5, Flags6, Flags7        []OpFlag
+	Since                                                        int // feature level that added the kind, if 3 or later
 	// Level returns the feature level that an op's Args need, for kinds whose Args a later release
 	// may extend. If Level is nil, the fields and flags alone determine the level.
 	Level func(*Op) int
@@ -290,6 +290,9 @@ func (k *OpSpec) rule(number Kind) opRule {
 	if k.Since < 7 {
 		r.sixth = uint64(r.flags|Corrected|Corrected5|Corrected6)<<16 | uint64(r.fields|hasFlags) | anyOp
 	}
+	fields7, flags7 := allowed(&k.Fields7, k.Flags7)
+	r.fields |= fields7
+	r.flags |= flags7
 	return r
 }
 

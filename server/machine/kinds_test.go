@@ -415,6 +415,7 @@ func kindsTable() string {
 			{4, k.Fields4, k.Flags4},
 			{5, k.Fields5, k.Flags5},
 			{6, k.Fields6, k.Flags6},
+			{7, k.Fields7, k.Flags7},
 		} {
 			later := ""
 			if part.version > since {

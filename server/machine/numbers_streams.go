@@ -104,6 +104,9 @@ const (
 // BundleMostBytes bounds the bundle that StreamBundle makes, unless one block is larger.
 const BundleMostBytes NumberIndex = 0
 
+// DamagedDelayedParts is how many of the last parts of an XDAMAGED have delayed entries.
+const DamagedDelayedParts NumberIndex = 0
+
 // Numbers of XScheduleSet.
 const (
 	ScheduleEveryMS NumberIndex = 0 // 0: the schedule has a CRON

@@ -43,7 +43,7 @@ func (o *Object) diskBytes() int64 {
 	if o.kind != TypeStream {
 		return 0
 	}
-	return o.Stream.DiskBytes()
+	return o.Stream.AllDiskBytes()
 }
 
 // Unchanged reports whether key still has the value that p is an image of.

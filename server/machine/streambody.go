@@ -178,7 +178,7 @@ func (m *Machine) ReadStreams(db int, from uint64, count int, visit func(*Object
 }
 
 func (o *Object) streamWeight() int64 {
-	n := o.Stream.Len() + o.Stream.DiskBytes()>>10 // a KiB on disk counts as an entry
+	n := o.Stream.Len() + o.Stream.AllDiskBytes()>>10 // a KiB on disk counts as an entry
 	o.Groups.Ascend(func(g *groups.Group) bool {
 		n += g.NumPending()
 		return true

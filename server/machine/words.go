@@ -90,7 +90,8 @@ func (w *Words) plain(op *Op, row *OpSpec) {
 		w.Bytes(op.Consumer)
 	}
 	for i, n := range op.N {
-		if has&(hasN0<<i) != 0 && (n != 0 || row.Fields4.numbers()[i]+row.Fields5.numbers()[i]+row.Fields6.numbers()[i] == "") {
+		later := row.Fields4.numbers()[i] + row.Fields5.numbers()[i] + row.Fields6.numbers()[i] + row.Fields7.numbers()[i]
+		if has&(hasN0<<i) != 0 && (n != 0 || later == "") {
 			w.Int(n)
 		}
 	}
@@ -102,6 +103,7 @@ func (w *Words) plain(op *Op, row *OpSpec) {
 	w.Flags(op, row.Flags4)
 	w.Flags(op, row.Flags5)
 	w.Flags(op, row.Flags6)
+	w.Flags(op, row.Flags7)
 }
 
 func wordsRename(op *Op, w *Words) {

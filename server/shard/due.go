@@ -27,6 +27,15 @@ func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, outOfMemory bool
 
 // StreamDueWithin is like StreamDue, but does about the given number of steps of work.
 func (s *Shard) StreamDueWithin(db int, key []byte, waiting [][]byte, outOfMemory bool, steps int, nowMS int64) (more bool) {
+	return s.streamDue(0, db, key, waiting, outOfMemory, steps, nowMS)
+}
+
+// StreamDueWithheld is like StreamDueWithin, but delayed entries on disk do not arrive.
+func (s *Shard) StreamDueWithheld(db int, key []byte, waiting [][]byte, outOfMemory bool, steps int, nowMS int64) (more bool) {
+	return s.streamDue(machine.DueWithheld, db, key, waiting, outOfMemory, steps, nowMS)
+}
+
+func (s *Shard) streamDue(flags machine.Flags, db int, key []byte, waiting [][]byte, outOfMemory bool, steps int, nowMS int64) (more bool) {
 	if !s.mayExpire() {
 		return false
 	}
@@ -39,6 +48,7 @@ func (s *Shard) StreamDueWithin(db int, key []byte, waiting [][]byte, outOfMemor
 	op.Reset()
 	op.Kind, op.DB, op.Key, op.Args = machine.StreamDue, db, key, append(op.Args, waiting...)
 	op.N[machine.DueLimit], op.N[machine.DueRejected], op.OutOfMemory = limit, s.Machine.Rejected(db, key), outOfMemory
+	op.Flags = flags
 	sheds := s.Shed != nil && s.Shed.DB == db && s.Shed.Key == string(key)
 	if sheds {
 		op.N[machine.DueShedFinished] = s.Shed.FinishedBytes

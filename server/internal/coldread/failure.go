@@ -61,11 +61,11 @@ func (f *Failure) entriesOf(o *machine.Object) string {
 	if f.directory != nil {
 		from, _ = f.directory.Range(f.Block)
 	}
-	const form = " %v to %v of '%s'"
-	for b := range o.Stream.Bundles(from) {
+	for b := range o.Stream.AllBundles() {
 		if b.Name != f.Name {
 			continue
 		}
+		const form = " %v to %v of '%s'"
 		if f.directory == nil {
 			return fmt.Sprintf(form, b.First, b.Last, o.Key())
 		}

@@ -128,7 +128,7 @@ func dump(r Request) int64 {
 		return 0 // the op fails
 	}
 	// Entries on disk are read, unpacked and written.
-	return min(size, machine.MaxStringBytes) + 3*o.Stream.DiskBytes()
+	return min(size, machine.MaxStringBytes) + 3*o.Stream.AllDiskBytes()
 }
 
 func restore(r Request) int64 {

@@ -71,11 +71,11 @@ func fitted(memory, maxMemory, others int64) int64 {
 	return min(memory, max((maxMemory-others)/3*2, minMemory))
 }
 
-// entryBytes sums up machine.EntryBytes.
+// entryBytes sums up machine.EntryBytes, with the delayed entries that may move to disk.
 func (s *Spiller) entryBytes() (all, excess int64) {
 	for _, sh := range s.host.Shards() {
 		n, over := sh.Machine.EntryBytes()
-		all, excess = all+n, excess+over
+		all, excess = all+n+s.delayedBytes(sh), excess+over
 	}
 	return all, excess
 }
@@ -169,7 +169,7 @@ func (s *Spiller) Refused() {
 	case !s.options.Settings.AppendOnly():
 		advice = "with appendonly yes and stream-memory, old entries would move to disk"
 	case b.setting > 0:
-		advice = "stream-memory is set, but up to 4 KiB of each stream, pending and delayed entries and other keys stay in memory"
+		advice = "stream-memory is set, but up to 4 KiB of each stream, pending entries, the ids of delayed entries and other keys stay in memory"
 	}
 	entries, _ := s.entryBytes()
 	s.options.Logger.Warn("writes to streams are refused for lack of memory; "+advice, "entries", entries, "used", s.options.Memory.Used())

@@ -6,6 +6,7 @@ import (
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/shard"
+	"github.com/streamd/streamd/stream"
 )
 
 const (
@@ -21,6 +22,7 @@ const (
 type share struct {
 	pressedUntil time.Duration // see pressedFor
 	chosen       []choice      // the streams to bundle next
+	last         search        // the search that found chosen
 	failed       search        // the last search that found no stream
 }
 
@@ -36,12 +38,13 @@ func (x search) repeats(earlier search) bool {
 		x.entryBytes < earlier.entryBytes+x.minBytes
 }
 
-// choice is a stream whose oldest entries in memory may move to a bundle.
+// choice is a stream whose oldest entries in memory, or whose delayed entries, may move to a bundle.
 type choice struct {
-	db    int
-	key   string
-	bytes int64
-	tail  bool // the bundle includes the open block
+	db      int
+	key     string
+	bytes   int64
+	tail    bool // the bundle includes the open block
+	delayed bool
 }
 
 // makeBundles bundles entries of the shards that exceed their shares, about one full bundle in all.
@@ -86,6 +89,7 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 			p.chosen = nil
 		}
 		entries, _ := sh.Machine.EntryBytes()
+		entries += s.delayedBytes(sh)
 		if entries <= limit || !sh.MayBundle() || s.Stage() >= room.Overfull && s.atReserve(sh) {
 			continue
 		}
@@ -98,7 +102,12 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 			p.chosen = nil
 		}
 		if len(p.chosen) == 0 && (!now.repeats(p.failed) || s.rules.eager) {
-			p.chosen = s.rules.choose(sh.Machine, now.minBytes, s.host.NowMS())
+			horizon := stream.MaxID
+			if s.movesDelayed(sh) {
+				horizon = s.horizon()
+			}
+			p.last = now
+			p.chosen = s.rules.choose(sh.Machine, now.minBytes, s.host.NowMS(), horizon)
 			if p.chosen == nil {
 				p.failed = now
 			}
@@ -111,14 +120,22 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 }
 
 // choose returns the streams that should each get one new bundle: the largest, and those that are
-// nearly as large. It skips streams with less than minBytes in memory.
-func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64) (chosen []choice) {
+// nearly as large. It skips streams with less than minBytes in memory. The delayed entries of a
+// stream count as another stream, if enough of them are above the horizon.
+func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64, horizon stream.ID) (chosen []choice) {
 	largest, short := int64(0), minBytes < r.minNormalBytes
 	keepsTail := func(o *machine.Object) bool { return countsBytes(o) && !short }
 	gives := func(o *machine.Object) bool {
 		return !m.OnHold(o) && (!keepsTail(o) || o.Stream.NextBundleBytes(1, false) > 0)
 	}
+	least := minBytes
+	givesDelayed := func(l *machine.LargeStream) bool {
+		return horizon != stream.MaxID && !m.OnHold(l.Object) && r.hasDelayedBundle(l, horizon, least)
+	}
 	for _, l := range m.LargeStreams() {
+		if l.DelayedBytes > largest && givesDelayed(l) {
+			largest = l.DelayedBytes
+		}
 		if l.EntryBytes > largest && gives(l.Object) {
 			largest = l.EntryBytes
 		}
@@ -128,13 +145,16 @@ func (r *rules) choose(m *machine.Machine, minBytes, nowMS int64) (chosen []choi
 	}
 	minBytes = max(minBytes, largest-min(largest/8, r.bundleBytes))
 	for db, l := range m.LargeStreams() {
+		if l.DelayedBytes >= minBytes && givesDelayed(l) {
+			chosen = append(chosen, choice{db: db, key: l.Key(), bytes: l.DelayedBytes, delayed: true})
+		}
 		if l.EntryBytes < minBytes || !gives(l.Object) {
 			continue
 		}
 		// The clock may have been set back.
 		idle := max(nowMS-l.AddedMS, l.AddedMS-nowMS) >= r.idleAfter.Milliseconds()
 		tail := idle || l.EntryBytes <= machine.NewestBytes || l.Stream.NextBundleBytes(r.bundleBytes, false) < r.minNormalBytes
-		chosen = append(chosen, choice{db, l.Key(), l.EntryBytes, tail && !keepsTail(l.Object)})
+		chosen = append(chosen, choice{db, l.Key(), l.EntryBytes, tail && !keepsTail(l.Object), false})
 	}
 	return chosen
 }
@@ -150,7 +170,10 @@ func (p *share) take(m *machine.Machine) (choice, *machine.Object) {
 		c := p.chosen[0]
 		p.chosen = p.chosen[1:]
 		o := m.StreamAt(c.db, []byte(c.key))
-		if o != nil && o.Stream.DataBytes()-o.Stream.DiskBytes() > c.bytes/2 {
+		if o == nil || o.Large() == nil {
+			continue
+		}
+		if l := o.Large(); c.delayed && l.DelayedBytes > c.bytes/2 || !c.delayed && l.EntryBytes > c.bytes/2 {
 			return c, o
 		}
 	}
@@ -159,9 +182,17 @@ func (p *share) take(m *machine.Machine) (choice, *machine.Object) {
 
 // bundleNext makes a bundle of the next chosen stream of a shard, and returns its size.
 func (s *Spiller) bundleNext(sh *shard.Shard) int64 {
-	c, o := s.shares[sh.At].take(sh.Machine)
+	p := &s.shares[sh.At]
+	c, o := p.take(sh.Machine)
 	if o == nil {
 		return 0
+	}
+	if c.delayed {
+		n := s.bundleDelayed(sh, c, o)
+		if n == 0 { // the entries above the horizon are runs of schedules
+			p.failed = p.last
+		}
+		return n
 	}
 	key, r := []byte(c.key), s.rules
 	op := &s.op

@@ -58,7 +58,7 @@ func (all *images) reachable() (list []*stream.Stream) {
 func (all *images) among(names nameSet) nameSet {
 	found := nameSet{}
 	for _, image := range all.reachable() {
-		for b := range image.Bundles(stream.ID{}) {
+		for b := range image.AllBundles() {
 			if names[b.Name] {
 				found[b.Name] = true
 			}

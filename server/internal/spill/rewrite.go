@@ -24,7 +24,9 @@ type rewrites struct {
 
 	rules   *rules
 	uptime  time.Duration // uptime at which the scan began
+	nowMS   int64         // the time then
 	damaged map[bundles.Name]bool
+	merging mergePlan
 	open    run // the run that ends with the last bundle of the scan so far
 	// sparse maps each half-empty bundle to the uptime at which it was first seen with its present
 	// number of entries. before is the same map from the previous scan.
@@ -46,6 +48,10 @@ type run struct {
 	first, last stream.ID
 	size        runSize
 	wasteful    bool // one of the bundles is worth a rewrite by itself
+
+	// A merge of bundles of delayed entries has these instead of a range. It may take several ops.
+	merged []stream.BundleInfo
+	begun  bool
 }
 
 type runSize struct {
@@ -62,9 +68,13 @@ func (n *runSize) takes(b stream.BundleInfo, by *rules) bool {
 	return n.count < maxJoined && n.entries+b.Entries <= stream.MostBundleEntries && n.storedBytes+b.StoredBytes <= by.bundleBytes/2
 }
 
-func (r *rewrites) begin(by *rules, uptime time.Duration, damage []*bundles.DamageError) {
+func (r *rewrites) begin(by *rules, uptime time.Duration, nowMS int64, damage []*bundles.DamageError) {
+	var begun []run // a merge that is given up would leave its bundles half empty
+	if len(r.queue) > 0 && r.queue[0].begun {
+		begun = append(begun, r.queue[0])
+	}
 	*r = rewrites{
-		next: r.next, rules: by, uptime: uptime, before: r.sparse,
+		queue: begun, next: r.next, rules: by, uptime: uptime, nowMS: nowMS, before: r.sparse,
 		sparse: map[version]time.Duration{}, damaged: map[bundles.Name]bool{},
 	}
 	for _, d := range damage {
@@ -132,7 +142,12 @@ func (r *rewrites) end() {
 // disk space come first, and then those that save the most files.
 func (r *rewrites) finish() {
 	r.end()
+	r.endLoose()
+	r.merging = mergePlan{}
 	gain := func(u run) int {
+		if u.begun {
+			return maxJoined + 2
+		}
 		if u.wasteful {
 			return maxJoined + 1
 		}
@@ -163,26 +178,44 @@ func (u *run) current() (names []bundles.Name, same bool) {
 // stepRewrites proposes the next rewrite of the queue.
 func (s *Spiller) stepRewrites() {
 	r := &s.rewrites
-	for ; len(r.queue) > 0 && s.roomToRewrite() && s.writerHasRoom(true); r.queue = r.queue[1:] {
+	for len(r.queue) > 0 && s.roomToRewrite() && s.writerHasRoom(true) {
 		if wait := r.next - s.host.Age(); wait > 0 && !s.rules.eager {
 			s.reschedule(wait)
 			return
 		}
 		u, op := &r.queue[0], &s.op
-		if !u.shard.MayBundle() {
-			continue
-		}
-		replaced, same := u.current()
-		if !same {
-			continue
-		}
 		op.Reset()
-		op.Kind, op.DB, op.Key, op.IDs = machine.StreamRewrite, u.db, []byte(u.key), append(op.IDs, u.first, u.last)
-		if !s.host.Rewrite(u.shard, op) {
+		op.Kind, op.DB, op.Key = machine.StreamRewrite, u.db, []byte(u.key)
+		waits, over := false, true
+		switch {
+		case !u.shard.MayBundle():
+		case u.merged != nil:
+			waits, over = s.stepMerge(u)
+		default:
+			waits = s.stepRun(u)
+		}
+		if waits {
 			s.reschedule(Poll)
 			return
 		}
-		s.store.Evict(replaced)
-		r.next = s.host.Age() + rewriteEvery
+		if over {
+			r.queue[0] = run{}
+			r.queue = r.queue[1:]
+		}
 	}
+}
+
+// stepRun completes and proposes s.op. It reports whether the op has to wait for its blocks.
+func (s *Spiller) stepRun(u *run) (waits bool) {
+	replaced, same := u.current()
+	if !same {
+		return false
+	}
+	s.op.IDs = append(s.op.IDs, u.first, u.last)
+	if !s.host.Rewrite(u.shard, &s.op) {
+		return true
+	}
+	s.store.Evict(replaced)
+	s.rewrites.next = s.host.Age() + rewriteEvery
+	return false
 }

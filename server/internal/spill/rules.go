@@ -19,6 +19,9 @@ type rules struct {
 	sparseAfter time.Duration // a half empty bundle is rewritten if it stays the same for this long
 	scanEvery   time.Duration
 
+	dueSoon    time.Duration // delayed entries that are due within this time stay in memory
+	maxOverlap int           // bundles of delayed entries are merged if more have entries for one time
+
 	// eager means that no entry may stay in memory, and that a step does all work and waits for
 	// the files.
 	eager bool
@@ -28,7 +31,10 @@ var usualRules = rules{
 	bundleBytes: 4 << 20, minNormalBytes: machine.LeastBundleBytes, minBytes: machine.MinBundleBytes,
 	idleAfter: 30 * time.Second, lookBytes: 1 << 20,
 	smallBytes: 256 << 10, joinCount: 8, sparseAfter: time.Minute, scanEvery: 10 * time.Second,
+	dueSoon: 5 * time.Second, maxOverlap: 64,
 }
 
 // tinyRules are those of settings.SetTinyBundles.
-var tinyRules = rules{bundleBytes: 2 << 10, minNormalBytes: 1, minBytes: 1, smallBytes: 256, joinCount: 3, eager: true}
+var tinyRules = rules{
+	bundleBytes: 2 << 10, minNormalBytes: 1, minBytes: 1, smallBytes: 256, joinCount: 3, maxOverlap: 4, eager: true,
+}

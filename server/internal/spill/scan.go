@@ -55,6 +55,7 @@ func (s *Spiller) ForgetStreams() {
 		w.End()
 	}
 	v.walks, v.names, s.rewrites.open, s.shares = nil, nil, run{}, nil
+	s.rewrites.merging = mergePlan{}
 }
 
 // stepScan begins or continues a scan.
@@ -63,7 +64,7 @@ func (s *Spiller) stepScan() {
 	if s.scanIsDue() {
 		v.began, v.ops, v.mark = s.host.Age(), s.countOps(), s.store.Mark()
 		v.urgent, v.number = false, v.number+1
-		s.rewrites.begin(s.rules, v.began, s.store.Damaged())
+		s.rewrites.begin(s.rules, v.began, s.host.NowMS(), s.store.Damaged())
 		for _, sh := range shards {
 			v.walks = append(v.walks, sh.Machine.WalkBundles())
 		}
@@ -77,7 +78,9 @@ func (s *Spiller) stepScan() {
 		sh, leads := shards[at], shards[at].MayBundle()
 		if !w.Step(end-len(v.names), func(o *machine.Object, b stream.BundleInfo) {
 			v.names = append(v.names, b.Name)
-			if leads {
+			if leads && b.Delayed {
+				s.rewrites.considerDelayed(sh, o, b)
+			} else if leads {
 				s.rewrites.consider(sh, o, b)
 			}
 		}) {

@@ -41,10 +41,11 @@ type scrub struct {
 }
 
 // scrubPosition is the progress in one stream. Its blocks come before its bundles, because a block
-// may become part of a bundle meanwhile.
+// may become part of a bundle meanwhile. Its delayed entries come last.
 type scrubPosition struct {
-	begun, inBundles bool
-	from, last       stream.ID
+	begun, inBundles, inDelayed bool
+	dirty                       []stream.BundleInfo // the bundles of delayed entries that are left
+	from, last                  stream.ID
 }
 
 // Scrub returns once the state of a shard contains no bytes of the entries that were deleted before
@@ -131,7 +132,7 @@ func (s *Spiller) scrubStream(c *scrub) bool {
 		if !p.inBundles && s.scrubBlock(c, o.Stream) {
 			return true
 		}
-		if s.scrubBundle(c, o.Stream) {
+		if !p.inDelayed && s.scrubBundle(c, o.Stream) || s.scrubDelayed(c, o.Stream) {
 			return false
 		}
 	}
@@ -176,6 +177,37 @@ func (s *Spiller) scrubBundle(c *scrub, st *stream.Stream) bool {
 		}
 		p.from, more = b.Last.Next()
 		return more
+	}
+	return false
+}
+
+// scrubDelayed is like scrubBundle, but for the bundles of delayed entries.
+func (s *Spiller) scrubDelayed(c *scrub, st *stream.Stream) bool {
+	m, op, p := c.shard.Machine, &s.op, &c.at
+	if !p.inDelayed {
+		p.inDelayed = true
+		for b := range st.DelayedBundles(stream.MinID) {
+			if b.DataBytes < b.StoredBytes {
+				p.dirty = append(p.dirty, b)
+			}
+		}
+	}
+	for ; len(p.dirty) > 0; p.dirty = p.dirty[1:] {
+		b, ok := st.CurrentDelayedBundle(p.dirty[0])
+		if !ok {
+			continue
+		}
+		ops := m.Ops()
+		op.Flags = machine.BundleDelayed
+		op.N[machine.BundleMostBytes] = b.DataBytes
+		op.IDs = append(op.IDs[:0], b.First)
+		if s.host.Rewrite(c.shard, op) {
+			p.dirty = p.dirty[1:]
+			if m.Ops() == ops {
+				c.err = fmt.Errorf("a bundle of %.128q cannot be read, see XDAMAGED LIST", op.Key)
+			}
+		}
+		return true
 	}
 	return false
 }

@@ -33,7 +33,7 @@ func TestSparseForAMinute(t *testing.T) {
 		seconds, live int64
 		want          bool
 	}{{0, 51, false}, {100, 51, false}, {110, 50, false}, {160, 49, false}, {210, 49, false}, {220, 49, true}} {
-		r.begin(&usualRules, time.Duration(c.seconds)*time.Second, nil)
+		r.begin(&usualRules, time.Duration(c.seconds)*time.Second, 0, nil)
 		if r.staysSparse(stream.BundleInfo{Entries: c.live, DataBytes: c.live, StoredBytes: 100}) != c.want {
 			t.Errorf("wrong at %+v", c)
 		}

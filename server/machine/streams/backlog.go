@@ -128,7 +128,7 @@ func arrivalSteps(o *machine.Object, nowMS int64) int64 {
 	if first, ok := s.FirstDelayed(); !ok || int64(first.MS) > nowMS {
 		return 0
 	}
-	steps := int64(len(s.Totals()))*dueEntrySteps + s.DelayedBytes()/s.NumDelayed()/copiedPerStep
+	steps := int64(len(s.Totals()))*dueEntrySteps + (s.DelayedBytes()+s.DelayedDiskBytes())/s.NumDelayed()/copiedPerStep
 	if o.DueSteps == 0 && o.Groups.Filters() {
 		steps += int64(o.Groups.Len())
 	}

@@ -8,13 +8,14 @@ import (
 
 // Only a node knows which of its files are damaged. So the executor lists the parts in the op: for
 // each part an id in its bundle, and the number of the block, or a negative number for the whole
-// bundle.
+// bundle. The parts with delayed entries come last.
 
 var damagedDropRow = machine.OpSpec{
 	Name: "XDAMAGED DROP", Apply: applyXDamagedDrop, Since: machine.BundleLevel,
-	What:   "The entries in some parts of bundles are deleted, and count as lost.",
-	Fits:   func(op *machine.Op) bool { return len(op.IDs) == len(op.Numbers) },
-	Fields: machine.OpFields{Key: "key", IDs: "an id in the bundle of each part", Numbers: "its block, -1 for all"},
+	What:    "The entries in some parts of bundles are deleted, and count as lost.",
+	Fits:    func(op *machine.Op) bool { return len(op.IDs) == len(op.Numbers) },
+	Fields:  machine.OpFields{Key: "key", IDs: "an id in the bundle of each part", Numbers: "its block, -1 for all"},
+	Fields7: machine.OpFields{N0: "how many of the last parts have delayed entries"},
 }
 
 // damagedPart is a part that an op lists, with its live entries.
@@ -22,6 +23,7 @@ type damagedPart struct {
 	at          int // index in the op's lists
 	first, last stream.ID
 	entries     int64
+	delayed     []stream.ID // the ids of the entries, if they are delayed
 }
 
 // damagedParts returns the stream of op, and the parts that still have entries. It reads no block.
@@ -30,6 +32,16 @@ func damagedParts(m *machine.Machine, op *machine.Op) (o *machine.Object, parts 
 		return nil, nil, err
 	}
 	for i, id := range op.IDs {
+		if int64(len(op.IDs)-i) <= op.N[machine.DamagedDelayedParts] {
+			if b, ok := o.Stream.DelayedBundleOf(id); ok {
+				if p := partOfBundle(o.Stream, b, op.Numbers[i]); p.entries > 0 {
+					p.at = i
+					p.delayed = b.DelayedIDs(p.first, p.last)
+					parts = append(parts, p)
+				}
+			}
+			continue
+		}
 		for b := range o.Stream.Bundles(id) {
 			if p := partOfBundle(o.Stream, b, op.Numbers[i]); p.entries > 0 && !id.Less(b.First) {
 				p.at = i
@@ -78,6 +90,10 @@ func applyXDamagedDrop(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	lost := int64(0)
 	for _, p := range parts {
 		m.WillChange(o)
+		if p.delayed != nil {
+			lost += cancelDamaged(m, o, p.delayed)
+			continue
+		}
 		lost += o.Stream.DropBundled(p.first, p.last)
 		o.Groups.GoneRange(p.first, p.last)
 		if h := o.Stream.History(); h != nil {
@@ -92,6 +108,16 @@ func applyXDamagedDrop(m *machine.Machine, op *machine.Op, w *resp.Writer) machi
 	m.Event(op.DB, 't', "xdel", op.Key)
 	m.Changed(op.DB, op.Key, machine.Dirty|machine.Ready)
 	return machine.Changed
+}
+
+func cancelDamaged(m *machine.Machine, o *machine.Object, ids []stream.ID) (cancelled int64) {
+	for _, id := range ids {
+		if o.Stream.CancelDelayed(id) {
+			note(m, o, stream.Deleted, id)
+			cancelled++
+		}
+	}
+	return cancelled
 }
 
 // AddResult adds the result of a logged XACKADD whose acknowledged entry was lost in a repair. It

@@ -157,7 +157,7 @@ const damagedNote = "streams: the note of a delayed entry is malformed"
 func promote(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
 	plans := plannerFor(m, op, o)
 	for n < limit {
-		if first, ok := o.Stream.FirstDelayed(); !ok || int64(first.MS) > op.AtMS {
+		if first, ok := o.Stream.FirstDelayed(); !ok || int64(first.MS) > op.AtMS || withholds(op, o) {
 			break
 		}
 		e, _ := o.Stream.TakeDelayed()
@@ -170,6 +170,23 @@ func promote(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64)
 		}
 	}
 	return n
+}
+
+// DueOnDisk reports whether a delayed entry of o, which may be nil, is due and lies in a bundle.
+func DueOnDisk(o *machine.Object, nowMS int64) bool {
+	if o == nil {
+		return false
+	}
+	first, ok := o.Stream.FirstDelayedOnDisk()
+	return ok && int64(first.MS) <= nowMS
+}
+
+// withheldMS is the pause after a StreamDue that has withheld entries.
+const withheldMS = 20
+
+// withholds reports whether a StreamDue has to leave the next delayed entry although it is due.
+func withholds(op *machine.Op, o *machine.Object) bool {
+	return op.Flags&machine.DueWithheld != 0 && o.Stream.FirstDelayedIsOnDisk() && DueOnDisk(o, op.AtMS)
 }
 
 // arrive appends a delayed entry that is due. It returns false if the stream has no id for it.
@@ -222,10 +239,12 @@ func queryXDelayed(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 
 // countDelayed counts the delayed entries from an id on, up to limit.
 func countDelayed(s *stream.Stream, from stream.ID, limit int64) (n int64) {
-	s.EachDelayed(from, func(stream.ID, [][]byte) bool {
+	for range s.DelayedIDs(from) {
 		n++
-		return n < limit
-	})
+		if n >= limit {
+			break
+		}
+	}
 	return n
 }
 
@@ -240,18 +259,18 @@ type delayedRest struct {
 // Append implements resp.Rest.
 func (r *delayedRest) Append(w *resp.Writer, limit int) (more bool) {
 	start := w.Len()
+	if r.left == 0 || limit <= 0 {
+		return r.left > 0
+	}
 	r.s.EachDelayed(r.from, func(id stream.ID, fields [][]byte) bool {
-		if r.left == 0 || w.Len()-start >= limit {
-			r.from = id
-			return false
-		}
+		r.from, _ = id.Next() // the read of the next entry may be aborted
 		r.left--
 		appendCut(w, id, fields, r.cutBytes, 1)
 		if r.cutBytes > 0 {
 			x, _ := r.s.ScheduleOf(id)
 			w.BulkString(x.Name)
 		}
-		return true
+		return r.left > 0 && w.Len()-start < limit
 	})
 	return r.left > 0
 }

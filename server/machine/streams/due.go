@@ -39,6 +39,10 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	if ms, ok := starves(op, o); ok && op.UseLevel4() {
 		arrivedMS, starved, limit = ms, true, n+limit
 	}
+	withheld := withholds(op, o)
+	if first, _ := o.Stream.FirstDelayed(); withheld {
+		arrivedMS = int64(first.MS) - 1
+	}
 	// Windows close only after all delayed entries have arrived, because those may count in them.
 	n += closeWindows(m, op, o, arrivedMS, limit-n)
 	if n >= limit && (o.Rules != nil || o.Groups.Ruled()) && totalsDue(o) <= op.AtMS-OverloadMS && op.UseLevel4() {
@@ -77,6 +81,9 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	}
 	m.Spend(dueOpSteps + visits*dueEntrySteps + len(op.Args)/2)
 	next := o.NextDue(op.AtMS)
+	if withheld {
+		next = max(next, op.AtMS+withheldMS)
+	}
 	noteBacklog(op, o, next <= op.AtMS)
 	if n >= limit || starved {
 		next = op.AtMS

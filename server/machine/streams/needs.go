@@ -43,6 +43,9 @@ func needsOf(m *machine.Machine, op *machine.Op, nowMS int64) machine.Needs {
 			return deleteNeeds(o.Stream, op.IDs)
 		}
 	case machine.StreamDue, machine.XTrim, machine.XClaim, machine.XAutoClaim, machine.XNack, machine.Restore:
+		if op.Kind == machine.StreamDue && o != nil && o.Stream.DelayedOnDisk() {
+			return machine.NeedsUnknown
+		}
 		if bundled || o != nil && (o.Groups.Ruled() || o.Stream.Totals() != nil) { // these write to other streams
 			return machine.NeedsUnknown
 		}

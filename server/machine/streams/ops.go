@@ -306,6 +306,7 @@ var ops = map[machine.Kind]machine.OpSpec{
 		Fields3: machine.OpFields{Numbers: plans},
 		Flags3:  strictFlag,
 		Fields6: machine.OpFields{N2: "bytes of finished entries to shed", N3: "bytes of history to shed", Room: "room"},
+		Flags7:  []machine.OpFlag{{Bit: machine.DueWithheld, Name: "WITHHELD"}},
 	},
 	machine.XScheduleSet: {
 		Name:  "XSCHEDULE SET",
