@@ -93,12 +93,19 @@ func (s *Stream) BundleDelayed(src Source, from ID, maxBytes int64) (made Bundle
 	return b.info(), true
 }
 
-// removeRows removes entries, which are in order, with one pass over each of their pages.
+// removeRows removes entries, which are in order, and reads only the pages that keep some.
 func (q *delayQueue) removeRows(rows []delayRow) {
 	q.n -= int64(len(rows))
 	var places []delayPos
 	for len(rows) > 0 {
 		x, _ := q.floor(rows[0].id)
+		if n := int(x.page.n); n <= len(rows) {
+			if end, _ := q.floor(rows[n-1].id); end.page == x.page {
+				rows = rows[n:]
+				q.drop(x)
+				continue
+			}
+		}
 		places = slices.DeleteFunc(x.page.positions(places[:0]), func(at delayPos) bool {
 			goes := len(rows) > 0 && rows[0].id == at.id
 			if goes {
@@ -106,12 +113,7 @@ func (q *delayQueue) removeRows(rows []delayRow) {
 			}
 			return goes
 		})
-		if len(places) > 0 {
-			q.replace(x, x.page.part(places, 0, q.epoch))
-		} else {
-			q.memory -= x.page.memory()
-			btrees.Of(q.pages).Delete(x)
-		}
+		q.replace(x, x.page.part(places, 0, q.epoch))
 	}
 	q.findFirst()
 }

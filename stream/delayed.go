@@ -332,6 +332,12 @@ func (q *delayQueue) replace(x delayItem, p *delayPage) {
 	btrees.Of(q.pages).Set(delayItem{x.from, p})
 }
 
+// drop removes the page in x.
+func (q *delayQueue) drop(x delayItem) {
+	q.memory -= x.page.memory()
+	btrees.Of(q.pages).Delete(x)
+}
+
 // front sorts the entries of the first page, and returns that page.
 func (q *delayQueue) front() delayItem {
 	x, _ := btrees.Of(q.pages).Min()
@@ -347,8 +353,7 @@ func (q *delayQueue) remove(x delayItem, at delayPos) {
 	p := x.page
 	q.n--
 	if p.n == 1 {
-		q.memory -= p.memory()
-		btrees.Of(q.pages).Delete(x)
+		q.drop(x)
 	} else {
 		if p.epoch != q.epoch || p.shared || !p.front && p.memory() > 2*int64(p.used)+minPiece+delayPageBytes {
 			p = q.rebuild(x, 0)
