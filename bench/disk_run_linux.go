@@ -33,8 +33,11 @@ func Backlog(ctx context.Context, o BacklogOptions) (report BacklogReport, err e
 	for _, l := range coldLoads {
 		add(l.name, l.about, 1, l.run)
 	}
+	for _, l := range delayedLoads {
+		add(l.name, l.about, 1, l.run)
+	}
 	alone := o.ScaleOptions
-	alone.Versus = nil // the load "speed" runs the other builds itself
+	alone.Versus = nil // the loads "speed" and "delayed-start" run the other builds themselves
 	err = o.plan().run(ctx, nil, new(Measured), func(r *runner) error { return alone.costs(r, loads, &report.Loads) })
 	return report, err
 }

@@ -197,6 +197,14 @@ These loads have settings of their own, and also count the reads of bundles:
   dump      a DUMP that is too large
   purge     XPURGE after the deletion of one old entry
 
+These have delayed messages, with stream-memory 64mb:
+
+  delayed         10 million that are due within 30 days; delayed-1000 has 1,000 streams
+  delayed-start   a start after kill -9 with a million, beside the programs of --vs
+  delayed-due     2,000 a second fall due, from a cold cache
+  delayed-burst   a million fall due at once, with maxmemory 128mb
+  delayed-cancel  90 % of a million are cancelled
+
 All of it needs 20 GiB of disk and 6 GiB of memory.`,
 		Example: `  go install github.com/nats-io/nats-server/v2@v2.15.3
   streamd bench backlog --nats nats-server

@@ -164,7 +164,8 @@ func TestBenchBacklog(t *testing.T) {
 	suite.VeryLong(t, "a whole bench, though a small one")
 	out := benchTool(t, "backlog", "--quick")
 	for _, want := range []string{"| cold drain | entries/s |", "| disk_stalls | reads | 0 |", "| all files | MiB |",
-		"| resident a minute later | MiB |", "| catching up takes | ms |", "| poll: disk_reads | reads | 0 |", "| XPURGE: takes | ms |"} {
+		"| resident a minute later | MiB |", "| catching up takes | ms |", "| poll: disk_reads | reads | 0 |", "| XPURGE: takes | ms |",
+		"| lateness, p99 | ms |", "| space of the bundles, to before | ratio |"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
