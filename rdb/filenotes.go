@@ -49,7 +49,9 @@ func (f *File) note(name string, value []byte) {
 	case name == noteStream && f.about.stream == nil:
 		f.about.stream = append([]byte{typeWhole}, value[1:]...)
 	case name == noteStream:
-		f.about.stream = append(f.about.stream, value[1:]...)
+		if len(f.about.stream) <= most { // wholeStream skips a larger one
+			f.about.stream = append(f.about.stream, value[1:]...)
+		}
 	default:
 		r, words := reader{b: value[1:]}, [][]byte{[]byte("XPOLICY"), []byte("SET")}
 		for len(r.b) > 0 {
@@ -114,7 +116,8 @@ func (f *File) wholeStream(kind byte, fields []field) {
 	in, rest := &f.in, seal(f.about.stream, 0, newest)
 	if len(rest) > most {
 		in.passFields(fields)
-		f.part.Skipped = "a stream whose pending and delayed entries take more than 512 MiB"
+		f.part.Skipped = "a stream whose pending and delayed entries take more than 512 MiB; " +
+			"`streamd backup` and `streamd restore` can move it"
 		return
 	}
 	whole, err := DecodeWhole(rest)

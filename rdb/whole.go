@@ -20,8 +20,10 @@ func IsWhole(payload []byte) bool { return len(payload) > tailBytes && payload[0
 // EncodeWhole returns a payload with the whole state of a stream and its groups.
 func EncodeWhole(s *stream.Stream, g *groups.Set) []byte {
 	b := bytes.NewBuffer([]byte{typeWhole})
-	b.Grow(int(min(s.SizeBytes()+s.AllDiskBytes()+g.SizeBytes(), int64(most)))) // doubling takes three times as much
-	_ = s.Unbundled().EncodeTo(b)                                               // a Buffer never fails
+	size := s.SizeBytes() + s.AllDiskBytes() + g.SizeBytes()
+	size += s.DelayedDiskBytes() / 8    // blocks leave out repeated names of fields
+	b.Grow(int(min(size, int64(most)))) // doubling takes three times as much
+	_ = s.EncodeUnbundled(b)            // a Buffer never fails
 	return seal(g.Encode(b.Bytes()), 0, newest)
 }
 

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 )
 
@@ -23,6 +24,41 @@ func (s *Stream) TakeEntries(from *Stream) {
 	s.SetID(was.lastID, was.maxDeleted, was.added)
 	if disk != nil || s.ext != nil {
 		s.extend().disk = disk
+	}
+}
+
+// WithoutDelayed returns a copy of s whose only delayed entries are the runs of schedules. It reads
+// no bundle. Merging the DelayedParts completes it.
+func (s *Stream) WithoutDelayed() *Stream {
+	rest := s.Clone()
+	for id := range s.DelayedIDs(MinID) {
+		if _, isRun := s.ScheduleOf(id); !isRun {
+			rest.CancelDelayed(id)
+		}
+	}
+	return rest
+}
+
+// DelayedParts yields the delayed entries that WithoutDelayed lacks, with their terms and in their
+// order, as streams of about sizeBytes.
+func (s *Stream) DelayedParts(sizeBytes int64) iter.Seq[*Stream] {
+	const entryBytes = 128 // bounds the number of small entries
+	return func(yield func(*Stream) bool) {
+		left := s.Clone()
+		left.DeleteSchedules()
+		for left.NumDelayed() > 0 {
+			part := New()
+			part.extend().delayed.promised = s.ext.delayed.promised
+			part.Idmp().SetConfig(s.Idmp().Config())
+			for left.NumDelayed() > 0 && part.DelayedBytes()+part.NumDelayed()*entryBytes < sizeBytes {
+				e, _ := left.TakeDelayed()
+				part.Delay(e.ID, e.Fields, e.Note)
+				part.SetDelayedTerms(e.ID, e.Terms)
+			}
+			if !yield(part) {
+				return
+			}
+		}
 	}
 }
 
