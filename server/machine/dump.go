@@ -60,8 +60,8 @@ func (m *Machine) queryDump(op *Op, w *resp.Writer) Result {
 	}
 	m.Touch(o)
 	f := o.view(op.DB)
-	if op.Flags&WholeStream == 0 {
-		m.undelay(o, &f)
+	if m.undelays(o, op) {
+		f.undelay(m.readMS, m.NodeLimits())
 	}
 	payload, err := f.payload(&m.params, op.Flags)
 	return answerPayload(w, payload, err)
@@ -106,10 +106,11 @@ func (m *Machine) longDump(op *Op) func() (answer func(*resp.Writer)) {
 	o := m.Lookup(op.DB, op.Key)
 	m.Touch(o)
 	f, p, flags := o.freeze(op.DB), m.params, op.Flags
-	if op.Flags&WholeStream == 0 {
-		m.undelay(o, &f)
-	}
+	undelays, nowMS, limits := m.undelays(o, op), m.readMS, m.NodeLimits()
 	return func() func(*resp.Writer) {
+		if undelays {
+			f.undelay(nowMS, limits)
+		}
 		payload, err := f.payload(&p, flags)
 		return func(w *resp.Writer) { answerPayload(w, payload, err) }
 	}

@@ -61,6 +61,7 @@ func (m *Machine) applyPlace(op *Op, w *resp.Writer) Result {
 	switch {
 	case merges:
 		readPositions(v.Stream, v.Groups)
+		readTwins(old.Stream, v.Stream)
 		if err := streams().Merge(m, old, &v, op.IDs[0]); err != nil {
 			return Refuse(w, err)
 		}
@@ -99,5 +100,21 @@ func readPositions(s *stream.Stream, all *groups.Set) {
 			mode.Read(s, func() { s.Count(stream.MinID, g.LastID()) })
 			return true
 		})
+	}
+}
+
+// readTwins reads the entries of s, delayed or not, that have the id of a delayed entry of older.
+func readTwins(s, older *stream.Stream) {
+	if !s.HasBundles() {
+		return
+	}
+	for _, mode := range []ReadMode{ReadIfPossible, ReadAlways} {
+		for id := range older.DelayedIDs(stream.MinID) {
+			mode.Read(s, func() {
+				if s.DelayedFields(id) == nil {
+					s.Has(id)
+				}
+			})
+		}
 	}
 }

@@ -124,11 +124,16 @@ func dump(r Request) int64 {
 	if o == nil || o.Type() != machine.TypeStream {
 		return min(size, machine.MaxStringBytes)
 	}
-	if r.Op.Flags&machine.WholeStream == 0 && o.Stream.NumDelayed() > o.Stream.NumSchedules() {
+	s, whole := o.Stream, r.Op.Flags&machine.WholeStream != 0
+	if !whole && s.NumDelayed() > s.NumSchedules() && !r.Machine.OnHold(o) || s.DelayedDiskBytes() > machine.MaxStringBytes {
 		return 0 // the op fails
 	}
-	// Entries on disk are read, unpacked and written.
-	return min(size, machine.MaxStringBytes) + 3*o.Stream.AllDiskBytes()
+	// Entries on disk are read, unpacked and written. The whole form does not unpack delayed ones.
+	size = min(size, machine.MaxStringBytes) + 3*s.AllDiskBytes()
+	if whole {
+		size -= s.DelayedDiskBytes()
+	}
+	return size
 }
 
 func restore(r Request) int64 {
