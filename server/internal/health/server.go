@@ -95,7 +95,7 @@ func checkMemory(s *server, found report) {
 	advice := "move old entries to disk with `CONFIG SET stream-memory SIZE`, or " + s.moreMemory()
 	if s.disk.StreamMemory > 0 {
 		advice = s.moreMemory() + ": even with stream-memory, " +
-			"small streams, pending entries and other keys stay in memory"
+			"small streams, pending entries, the ids of delayed messages and other keys stay in memory"
 	}
 	switch used, limit := s.Host.UsedMemory(), s.Host.MostMemory(); {
 	case s.refusedLately():

@@ -64,6 +64,14 @@ func (s *server) moreMemory() string {
 	return "give the container or machine more memory (a higher `maxmemory` does not help)"
 }
 
+// roomForDelayed says how to make room for delayed messages.
+func (s *server) roomForDelayed() string {
+	if s.disk.StreamMemory == 0 {
+		return "move them to disk with `CONFIG SET stream-memory SIZE`, or " + s.moreMemory()
+	}
+	return "stream-memory moves them to disk, but their ids, names and TTLs stay in memory: " + s.moreMemory()
+}
+
 // checkUsage names what fills the memory. Finished entries have their own check.
 func checkUsage(s *server, found report) {
 	if !s.nearlyFull() {
@@ -85,8 +93,8 @@ func checkUsage(s *server, found report) {
 			"`streamd queues` names their queues: fix the cause, then run `streamd redrive key`"},
 		{u.Ungrouped, "streams without a group",
 			"`streamd queues` names them: start their workers. For a log, `XCFGSET key MAXLEN n` deletes all older entries"},
-		{u.delayed, "delayed messages, which stay in memory until they are due,",
-			s.moreMemory() + ". Or cancel some: `streamd queues` names their streams, `XDELAYED key` lists them, and " +
+		{u.delayed, "delayed messages",
+			s.roomForDelayed() + ". Or cancel some: `streamd queues` names their streams, `XDELAYED key` lists them, and " +
 				"`XDEL key id` deletes one"},
 		{u.bull, "jobs of BullMQ", drain + ". Completed jobs stay unless they have `removeOnComplete`"},
 		{u.lists, "lists, such as the queues of Celery,", drain + ". `redis-cli --memkeys` names the largest"},
