@@ -29,7 +29,10 @@ func (s *Spiller) horizon() stream.ID {
 
 // hasDelayedBundle reports whether enough of a stream's delayed entries are above the horizon.
 func (r *rules) hasDelayedBundle(l *machine.LargeStream, horizon stream.ID, minBytes int64) bool {
-	enough := max(min(l.DelayedBytes, r.bundleBytes)/4, minBytes/2, 1)
+	enough := max(min(l.DelayedBytes, r.bundleBytes)/4, minBytes/2)
+	if r.eager {
+		enough = 1
+	}
 	return l.Stream.MovableDelayedBytesFrom(horizon, 4*enough) >= enough
 }
 

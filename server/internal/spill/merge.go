@@ -120,21 +120,29 @@ func (s *Spiller) stepMerge(u *run) (waits, over bool) {
 	if len(u.merged) == 0 {
 		return false, true
 	}
-	ops := u.shard.Machine.Ops()
 	if !s.host.Rewrite(u.shard, op) {
 		return true, false
 	}
 	u.begun = true
 	s.rewrites.next = s.host.Age() + rewriteEvery
-	var gone []stream.BundleName
-	if o := u.shard.Machine.StreamAt(u.db, op.Key); o != nil {
-		for _, b := range u.merged {
-			if _, stays := o.Stream.CurrentDelayedBundle(b); !stays {
-				gone = append(gone, b.Name)
-			}
-		}
+	o := u.shard.Machine.StreamAt(u.db, op.Key)
+	if o == nil {
+		return false, true
 	}
+	gone, moved := u.progress(o.Stream)
 	s.store.Evict(gone)
-	damaged := u.shard.Machine.Ops() == ops
-	return false, damaged || len(gone) == len(u.merged)
+	return false, !moved || len(gone) == len(u.merged)
+}
+
+// progress returns the bundles that the last op of a merge has emptied, and reports whether it has
+// moved any entry. It has not if a block is damaged, or if it has made one of the bundles again.
+func (u *run) progress(s *stream.Stream) (gone []stream.BundleName, moved bool) {
+	for _, was := range u.merged {
+		b, stays := s.CurrentDelayedBundle(was)
+		if !stays {
+			gone = append(gone, was.Name)
+		}
+		moved = moved || b.Entries != was.Entries
+	}
+	return gone, moved
 }
