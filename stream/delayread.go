@@ -137,6 +137,14 @@ func (l *delayDisk) want(first, last ID, count int) {
 	src.Want(blocks, 0)
 }
 
+// WantOverdue is Want for the delayed entries up to nowMS, of which TakeDelayed asks only for the
+// first second. Call it with defer.
+func (s *Stream) WantOverdue(nowMS uint64) {
+	if l := s.delayDisk(); l != nil && l.first.MS+wantedMS < nowMS {
+		l.want(l.first, ID{nowMS, MaxID.Seq}, MostBundleEntries)
+	}
+}
+
 // takeFromDisk is TakeDelayed if the first entry is in a bundle.
 func (s *Stream) takeFromDisk() (e DelayedEntry) {
 	l, q := s.ext.delayDisk, &s.ext.delayed

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/shard"
 )
 
@@ -9,39 +10,86 @@ import (
 // delayed entries stays on time beside a flood of additions.
 const maxUnadmitted = 1 << 20
 
+// maxLoading bounds the blocks that are being loaded for the arrivals in all streams. One stream
+// counts for half of it at most, so that it cannot hold up the others.
+const maxLoading = 4 << 20
+
+// withheldMS is the time after which withheld entries are asked for again.
+const withheldMS = 20
+
 // arrivals is the back pressure on delayed entries that fall due on disk. Unlike those in memory,
 // they take new memory as they arrive.
 type arrivals struct {
 	pressure   *backPressure
 	unadmitted int64 // bytes that have arrived since the spiller last admitted some
+	loading    int64 // sum of dueLoad.counted
+}
+
+// count notes the size of the blocks that l has, or waits for. l may be nil.
+func (a *arrivals) count(l *dueLoad, bytes int64) {
+	if l != nil {
+		bytes = min(bytes, maxLoading/2)
+		a.loading += bytes - l.counted
+		l.counted = bytes
+	}
 }
 
 // withholding says why the due entries of a stream stay on disk for now.
 type withholding uint8
 
 const (
-	notWithheld withholding = iota
-	withheldForWriter
-	withheldForMemory
+	notWithheld       withholding = iota
+	withheldForDisk               // there will be room once some bundles are written, or some loads have ended
+	withheldForMemory             // only clients can make room
 )
 
-// ask is called before the timed work of a stream that has such entries.
-func (a *arrivals) ask(sh *shard.Shard, db int, key []byte) withholding {
+// ask is called before the timed work of a stream that has such entries. It also returns how many
+// of the given steps the work may take. l is the stream's load, or nil.
+func (a *arrivals) ask(sh *shard.Shard, db int, key []byte, l *dueLoad, steps int) (withholding, int) {
+	if a.loading >= maxLoading && (l == nil || l.counted == 0) {
+		return withheldForDisk, steps
+	}
 	p := a.pressure
-	if p.admitEntries(int(a.unadmitted)) {
+	full := p.memory.MemoryRefuses(sh.Machine, db) != nil
+	roomComes := full && p.spill.MakeRoom()
+	if roomComes {
+		p.sooner()
+	} else if p.admitEntries(int(a.unadmitted)) {
 		a.unadmitted = 0
 	}
 	if a.unadmitted >= maxUnadmitted {
-		return withheldForWriter
+		return withheldForDisk, steps
+	}
+	o := sh.Machine.StreamAt(db, key)
+	if o == nil || !full {
+		return notWithheld, steps
 	}
 	// A nearly empty stream gets entries even at the limit, because only its workers may free memory.
-	if sh.Machine.StreamAt(db, key).Stream.ResidentBytes() < machine.MinBundleBytes ||
-		p.memory.MemoryRefuses(sh.Machine, db) == nil {
-		return notWithheld
+	// It gets few if they have to stay in memory, because there may be many such streams.
+	if o.Stream.ResidentBytes() < machine.MinBundleBytes {
+		if !p.spill.Spills() || p.spill.Full() {
+			steps = min(steps, minCatchUp)
+		}
+		return notWithheld, steps
 	}
-	p.spill.MakeRoom()
-	p.sooner()
-	return withheldForMemory
+	if roomComes {
+		return withheldForDisk, steps
+	}
+	return withheldForMemory, steps
+}
+
+// putOff lets a stream rest after an op that has withheld entries, unless the op has left other
+// work. It reports whether it did. Any change of the stream ends the rest.
+func putOff(sh *shard.Shard, db int, key []byte, nowMS int64) bool {
+	o := sh.Machine.StreamAt(db, key)
+	if !streams.DueOnDisk(o, nowMS) {
+		return false
+	}
+	if _, behind := streams.BehindMS(o, nowMS); behind {
+		return false
+	}
+	sh.Machine.Reschedule(o, nowMS+withheldMS)
+	return true
 }
 
 // delayedDiskBytes returns the size of the delayed entries that a key has on disk.

@@ -2,7 +2,6 @@ package executor
 
 import (
 	"bytes"
-	"maps"
 	"time"
 
 	"github.com/streamd/streamd/server/command"
@@ -30,6 +29,7 @@ type dueLoad struct {
 	paused   bool          // the work found a damaged block; commands do not wait for it
 	retryAt  time.Duration // uptime at the next attempt
 	withheld withholding   // of the last op; additions wait, so that the ids keep their order
+	counted  int64         // its share of arrivals.loading
 	waiting  []*task       // commands that wait for the load
 	// blocked lists the group and consumer of each read that was blocked at the first attempt.
 	// These consumers count as seen even if their reads time out during the load.
@@ -49,7 +49,7 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	}
 	withheld, run, onDisk := notWithheld, sh.StreamDueWithin, int64(0)
 	if streams.DueOnDisk(sh.Machine.StreamAt(db, key), d.clock.nowMS) {
-		withheld = d.arrivals.ask(sh, db, key)
+		withheld, steps = d.arrivals.ask(sh, db, key, l, steps)
 		onDisk = delayedDiskBytes(sh, db, key)
 	}
 	if withheld != notWithheld {
@@ -59,12 +59,15 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	op.Kind, op.DB, op.Key = machine.StreamDue, db, key
 	err := d.attemptOp(j, sh, nil, op, func() { more = run(db, key, waiting, outOfMemory, steps, d.clock.nowMS) })
 	op.Key = nil
+	d.arrivals.count(l, 0)
 	if err == nil {
 		j.Forget()
 		delete(d.due, dueStream{sh, db, string(key)})
 		if withheld != notWithheld {
 			d.due[dueStream{sh, db, string(key)}] = &dueLoad{withheld: withheld, retryAt: d.clock.uptime}
-		} else if onDisk > 0 {
+			return more && !putOff(sh, db, key, d.clock.nowMS)
+		}
+		if onDisk > 0 {
 			d.arrivals.unadmitted += onDisk - delayedDiskBytes(sh, db, key)
 		}
 		return more
@@ -81,6 +84,9 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	l.withheld = notWithheld
 	if err == coldread.ErrNotLoaded {
 		l.job = j
+		if onDisk > 0 {
+			d.arrivals.count(l, j.SizeBytes())
+		}
 		d.startLoad(&l.load, func() { d.dueLoaded(name, l) })
 		return false
 	}
@@ -145,10 +151,11 @@ func (d *diskReads) overtakesWithheld(sh *shard.Shard, db int, key []byte, spec 
 	if l == nil || l.withheld == notWithheld || !streams.DueOnDisk(sh.Machine.StreamAt(db, key), d.clock.nowMS) {
 		return false
 	}
-	if l.withheld == withheldForWriter {
-		return addsEntries(spec)
+	// The entries that have just arrived may have filled the memory after the gate admitted an XADD.
+	if spec.Traits.Has(command.Appends) {
+		return true
 	}
-	return spec.Traits.Has(command.Appends) && d.arrivals.pressure.memory.MemoryRefuses(sh.Machine, db) == nil
+	return addsEntries(spec) && (l.withheld == withheldForDisk || d.arrivals.pressure.memory.MemoryRefuses(sh.Machine, db) == nil)
 }
 
 // mustWait reports whether a command waits for a load: its own, or that of timed work whose
@@ -197,7 +204,12 @@ func (d *diskReads) mustWait(c *call) bool {
 
 // evictLoads drops the blocks that were loaded for timed work which has not run again to use them.
 func (d *diskReads) evictLoads() {
-	maps.DeleteFunc(d.due, func(_ dueStream, l *dueLoad) bool { return !l.busy && d.clock.uptime > l.retryAt+5*duePause })
+	for name, l := range d.due {
+		if !l.busy && d.clock.uptime > l.retryAt+5*duePause {
+			d.arrivals.count(l, 0)
+			delete(d.due, name)
+		}
+	}
 }
 
 // rewrite proposes a StreamRewrite, or abandons it if a block is damaged. It returns false while

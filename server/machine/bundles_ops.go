@@ -26,7 +26,10 @@ var bundleRow = OpSpec{
 	What: "The oldest blocks that a stream has in memory, at least one, become a bundle. TAIL allows the open block too. " +
 		"DELAYED takes the delayed entries in memory from an id on instead, without the runs of schedules.",
 	Fits: func(op *Op) bool {
-		return op.N[BundleMostBytes] >= 1 && (op.Flags&BundleDelayed != 0) == (len(op.IDs) == 1)
+		if op.Flags&BundleDelayed != 0 {
+			return op.N[BundleMostBytes] >= 1 && len(op.IDs) == 1
+		}
+		return op.N[BundleMostBytes] >= 1 && len(op.IDs) == 0
 	},
 	Fields7: OpFields{IDs: "with DELAYED, the lowest id"},
 	Flags7:  delayedFlag,

@@ -46,6 +46,9 @@ type loadedPart struct {
 // NewJob returns an empty Job.
 func (r *Reader) NewJob() *Job { return &Job{reader: r} }
 
+// SizeBytes returns the size of the retained parts and the missing blocks.
+func (j *Job) SizeBytes() int64 { return j.sizeBytes }
+
 // Full reports whether the Job retains as much as it may. Its attempts then stall.
 func (j *Job) Full() bool {
 	return j.sizeBytes > minRetainedBytes && j.sizeBytes > j.maxRetainedBytes()

@@ -156,6 +156,9 @@ const damagedNote = "streams: the note of a delayed entry is malformed"
 // takes about `limit` steps at most, and returns how many it took.
 func promote(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
 	plans := plannerFor(m, op, o)
+	if DueOnDisk(o, op.AtMS) {
+		defer o.Stream.WantOverdue(uint64(op.AtMS))
+	}
 	for n < limit {
 		if first, ok := o.Stream.FirstDelayed(); !ok || int64(first.MS) > op.AtMS || withholds(op, o) {
 			break
@@ -180,9 +183,6 @@ func DueOnDisk(o *machine.Object, nowMS int64) bool {
 	first, ok := o.Stream.FirstDelayedOnDisk()
 	return ok && int64(first.MS) <= nowMS
 }
-
-// withheldMS is the pause after a StreamDue that has withheld entries.
-const withheldMS = 20
 
 // withholds reports whether a StreamDue has to leave the next delayed entry although it is due.
 func withholds(op *machine.Op, o *machine.Object) bool {

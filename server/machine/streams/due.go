@@ -81,10 +81,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 	}
 	m.Spend(dueOpSteps + visits*dueEntrySteps + len(op.Args)/2)
 	next := o.NextDue(op.AtMS)
-	if withheld {
-		next = max(next, op.AtMS+withheldMS)
-	}
-	noteBacklog(op, o, next <= op.AtMS)
+	noteBacklog(op, o, next <= op.AtMS && (!withheld || n >= limit)) // withheld entries are no backlog
 	if n >= limit || starved {
 		next = op.AtMS
 	}

@@ -191,6 +191,9 @@ func wordsStreamDue(op *machine.Op, w *machine.Words) {
 	w.Option("REJECTED", op.N[machine.DueRejected], 0)
 	w.Option("SHED-FINISHED", op.N[machine.DueShedFinished], 0)
 	w.Option("SHED-HISTORY", op.N[machine.DueShedHistory], 0)
+	if op.Flags&machine.DueWithheld != 0 {
+		w.Add("WITHHELD")
+	}
 	w.Bytes(op.Args...)
 }
 
