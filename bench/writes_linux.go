@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"time"
 )
 
 // Writes compares the cost of an XADD with that of other builds of streamd: the instructions of a
@@ -19,11 +21,15 @@ func writeRows() []Row {
 	limit := func(atMost float64, name, unit string, of func(Result) float64) Bar {
 		return Bar{Metric: Metric{name, unit, size, of}, AtMost: atMost}
 	}
-	rows := []Row{{
+	plain := Row{
 		Name: "instructions, c=1 P=100", Kind: counting, Durability: EverySec,
 		Spec: Spec{Conns: 1, Pipeline: 100, Shape: oneField(100), Entries: 30_000},
 		Bars: []Bar{limit(1.03, "instructions", "per op", func(r Result) float64 { return r.Instructions })},
-	}}
+	}
+	delayed := plain
+	delayed.Name = "instructions with DELAY, c=1 P=100"
+	delayed.Spec.Delay = 10 * time.Minute // none arrives during the count
+	rows := []Row{plain, delayed}
 	for _, on := range []Row{
 		{Name: "one server", Kind: onFresh, Durability: EverySec},
 		{Name: "three nodes", Kind: onNodes, Durability: Always},
@@ -79,9 +85,12 @@ func (h *Host) vgdbFlag() string { return "--vgdb-prefix=" + filepath.Join(h.dir
 // from 1.
 func countInstructions(ctx context.Context, s *Server, spec Spec, dump int) (Result, error) {
 	var batch repeated
-	m := newMaker(spec.Shape)
+	m, head := newMaker(spec.Shape), []string{"XADD", key(0)}
+	if spec.Delay > 0 {
+		head = slices.Clip(append(head, "DELAY", fmt.Sprint(spec.Delay.Milliseconds(), "ms")))
+	}
 	for range spec.Pipeline {
-		batch.add("XADD", key(0), "*", "f0", string(m.value()))
+		batch.add(append(head, "*", "f0", string(m.value()))...)
 	}
 	control := func(command string) error {
 		out, err := exec.CommandContext(ctx, "vgdb", s.host.vgdbFlag(), "--pid="+strconv.Itoa(s.PID), command).CombinedOutput()
