@@ -231,6 +231,25 @@ func TestCancelledDelaysFreeTheDisk(t *testing.T) {
 	d.until("all files are gone", func() bool { return len(d.files()) == 0 })
 }
 
+func TestOldDelayedMoveIfDiskHasRoom(t *testing.T) {
+	d := onDisk(t, crashfs.New(), tiny)
+	d.do("XADD other 1 f v", "PING", "DEBUG BUNDLES NORMAL") // with a bundle the server keeps a reserve
+	ids := d.delay("s", 700, entryText)
+	d.do("SAVE")
+	d.stop()
+	d = onDisk(t, d.fs)
+	d.fs.SetSpace(12 << 20)
+	d.pass(3)
+	d.do("CONFIG SET stream-memory 64mb maxmemory 12mb")
+	d.pass(5)
+	if d.info("disk_bundles") > 1 || d.info("stream_memory_unwritten") > 0 {
+		t.Fatalf("entries move to a full disk: %s", d.do("INFO disk"))
+	}
+	d.fs.SetSpace(4 << 30)
+	d.until("the entries move", func() bool { return d.info("stream_memory_entries") < 6<<20 })
+	d.wantIDs("XDELAYED s", ids)
+}
+
 // fileWith returns the path of the bundle that has a text.
 func (d *diskServer) fileWith(text string) string {
 	d.t.Helper()

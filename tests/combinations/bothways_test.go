@@ -156,6 +156,7 @@ func TestBothWays(t *testing.T) {
 	if count == 0 && *duration == 0 {
 		count = suite.Scale[uint64](2, 8, 500)
 	}
+	wantDelayedOps(t, count)
 	for seed, end := *firstSeed, time.Now().Add(*duration/4); seed < *firstSeed+count || time.Now().Before(end); seed++ {
 		t.Run(itoa(int64(seed)), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -189,6 +190,59 @@ func TestBothWaysWithMaxBytes(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestBothWaysWithDelays has many more delayed entries than the generator draws.
+func TestBothWaysWithDelays(t *testing.T) {
+	suite.Long(t, "TestBothWays has a few delayed entries too")
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
+	clear(delayedOps)
+	for seed := range max(*runs, suite.Scale[uint64](1, 2, 100)) {
+		inBubble(t, func(t *testing.T) {
+			defer closeDisks()
+			r := rand.New(rand.NewPCG(seed, 0))
+			var lines []string
+			found := catch(func() {
+				x := newTwins(setup{shards: 1, level: machine.NewestLevel})
+				lines = []string{"> XGROUP CREATE q g 0 MKSTREAM VISIBILITY 200ms", "> XCFGSET q TRACE 1m"}
+				for n := range 150 {
+					if n == len(lines) {
+						lines = append(lines, delayStep(r, n, x.memory.view[dbKey{0, "q"}]))
+					}
+					x.do(parseStep(lines[n]))
+				}
+			})
+			if found != nil {
+				t.Errorf("seed %d:\n%s\n%s\n%s", seed, strings.Join(lines, "\n"), found.kind, found.detail)
+			}
+		})
+	}
+	if len(delayedOps) < 2 {
+		t.Errorf("ops on delayed entries: %v", delayedOps)
+	}
+}
+
+// delayStep draws step n for the stream q, whose view may be nil.
+func delayStep(r *rand.Rand, n int, q *queue) string {
+	id := "1-1"
+	if q != nil && len(q.messages) > 0 {
+		id = q.messages[r.IntN(len(q.messages))].id.String()
+	}
+	delay := itoa(1+r.Int64N(3000)) + "ms"
+	add := func(options string) string { return fmt.Sprintf("XADD q %s * msg m%d", options, n) }
+	commands := []string{
+		add("DELAY " + delay), add("DELAY " + delay), add("DELAY " + delay), add("DELAY " + delay + " TTL 300ms"),
+		add("DELAY " + delay + " UNIQUE n" + delay[:1] + " REPLACE"), add("DELAY " + delay + " MAXLEN 9"), add("NOMKSTREAM"),
+		"XDEL q " + id, "XDELAY q " + id + " " + delay, "XTRACE q " + id, "XDELAYED q", "COPY q {q}copy REPLACE",
+		"XREADGROUP GROUP g c COUNT 3 STREAMS q >", "XACK q g " + id, "XSCHEDULE SET q s EVERY 1s * run yes",
+	}
+	command := commands[r.IntN(len(commands))]
+	steps := []string{
+		"> " + command, "> " + command, "> " + command, "> " + command, "> " + command, "> " + command,
+		"@multi " + command + " ; XDELAYED q", "@script 1 " + command, "@wait 150",
+		[]string{"@stall 300", "@snapshot", "@restart 100"}[r.IntN(3)],
+	}
+	return steps[r.IntN(len(steps))]
 }
 
 // TestBothWaysAgain plays runs that once differed. Empty lines divide them.
@@ -265,6 +319,19 @@ func TestLeftoverFlowWaitsForLevel5(t *testing.T) {
 			"> XGROUP SETID q g 3", "> XINFO GROUPS q")
 		if read := after(wordsOf(got), "entries-read"); read != want {
 			t.Errorf("level %d: entries-read is %q, want %q", level, read, want)
+		}
+	}
+}
+
+// TestDelayedMoveAtLevel7: the programs of lower levels cannot read bundles of delayed entries.
+func TestDelayedMoveAtLevel7(t *testing.T) {
+	lines := []string{"> XADD q DELAY 5s * msg m1", "> XADD q * msg m2", "@wait 200", "@snapshot"}
+	for moved, last := range []string{"> PING", "@upgrade"} {
+		clear(delayedOps)
+		got := replyAfter(t, setup{shards: 1, level: machine.DelayedBundleLevel - 1, bundles: true},
+			append(lines, last, "@wait 5000", "> XLEN q")...)
+		if got.String() != ":2" || delayedOps[machine.StreamBundle] != moved {
+			t.Errorf("after %s: length %v, ops %v", last, got, delayedOps)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/executor"
+	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -24,6 +25,21 @@ type disk struct {
 
 // openDisks are those of the run under way.
 var openDisks []*disk
+
+// delayedOps counts the logged ops that have bundled or merged delayed entries.
+var delayedOps = map[machine.Kind]int{}
+
+// wantDelayedOps checks that the runs of a test move delayed entries to disk, and merge them there.
+// Call it at the start. A few runs may well have no delays.
+func wantDelayedOps(t *testing.T, runs uint64) {
+	clear(delayedOps)
+	t.Cleanup(func() {
+		t.Logf("ops on delayed entries: %v", delayedOps)
+		if runs >= 40 && len(delayedOps) < 2 {
+			t.Error("no bundles of delayed entries were made, or none were merged")
+		}
+	})
+}
 
 // useDisk prepares a start with tiny bundles.
 func (n *node) useDisk(o *executor.Options) {
@@ -84,6 +100,7 @@ func TestCombinationsOnDisk(t *testing.T) {
 	if count == 0 && *duration == 0 {
 		count = suite.Pick[uint64](8, 40)
 	}
+	wantDelayedOps(t, count)
 	for seed, end := *firstSeed, time.Now().Add(*duration/4); seed < *firstSeed+count || time.Now().Before(end); seed++ {
 		t.Run(itoa(int64(seed)), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {

@@ -65,6 +65,9 @@ func (n *node) replicate(s *store) {
 			if op.Level() > n.level {
 				fail("an op exceeds the feature level", "kind %v has level %d", op.Kind, op.Level())
 			}
+			if op.Flags&machine.BundleDelayed != 0 && (op.Kind == machine.StreamBundle || op.Kind == machine.StreamRewrite) {
+				delayedOps[op.Kind]++
+			}
 			if at := (dbKey{op.DB, string(op.Key)}); op.Kind == machine.StreamDue && !slices.Contains(n.timed, at) {
 				n.timed = append(n.timed, at)
 			}
