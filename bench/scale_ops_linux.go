@@ -38,8 +38,10 @@ func dialPipe(addr string) (*pipe, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &pipe{conn: conn, r: bufio.NewReaderSize(conn, 256<<10)}, nil
+	return newPipe(conn), nil
 }
+
+func newPipe(conn net.Conn) *pipe { return &pipe{conn: conn, r: bufio.NewReaderSize(conn, 256<<10)} }
 
 // ask adds a command to the batch.
 func (p *pipe) ask(kind byte, n int64, words ...string) {

@@ -99,6 +99,8 @@ func serverRates() []summaryLoad {
 			featureLine("with `KEYORDER` by a second field, 10,000 values", func(s *Spec) {
 				s.Load, s.Options = "keys", "KEYFIELD key KEYORDER yes"
 			})),
+		summaryOf("tls-jobs", serverTable, securedJobs(50, 16),
+			pageLine("the same over TLS as an ACL user, with 200 bytes", perSecond("jobs"))),
 		summaryOf("range", serverTable, onServers(EverySec, Spec{Load: "xrange", Count: 100}),
 			pageLine("50 clients read pages of 100 entries", perSecond("pages"))),
 		summaryOf("push-pop", serverTable,
