@@ -137,12 +137,15 @@ func (s *Stream) mergeDelayed(older *Stream) {
 	}
 	q := &s.extend().delayed
 	q.promised = max(q.promised, older.ext.delayed.promised, uint64(s.NumDelayed()+older.NumDelayed()))
+	lastOnDisk := s.LastIDOnDisk()
 	for e, more := older.TakeDelayed(); more; e, more = older.TakeDelayed() {
+		_, _, delayed := s.findDelayed(e.ID)
+		delayed = delayed || !lastOnDisk.Less(e.ID) && s.IsDelayed(e.ID)
 		x, isRun := older.ScheduleOf(e.ID)
-		if _, known := s.Schedule(x.Name); isRun && known || !isRun && s.hasDelayed(&e) {
+		if _, known := s.Schedule(x.Name); isRun && known || !isRun && s.hasDelayed(&e, delayed) {
 			continue
 		}
-		if s.IsDelayed(e.ID) {
+		if delayed {
 			var free bool
 			if e.ID, free = s.PromiseID(e.ID.MS); !free {
 				s.Counters().Lost++
@@ -161,11 +164,25 @@ func (s *Stream) mergeDelayed(older *Stream) {
 	}
 }
 
-// hasDelayed reports whether s has the entry e with the same fields, either still delayed or
-// already in the stream.
-func (s *Stream) hasDelayed(e *DelayedEntry) bool {
-	fields := s.DelayedFields(e.ID)
-	if c := s.Scan(e.ID, e.ID); fields == nil && c.Next() {
+// LastIDOnDisk returns the highest id in a bundle, delayed or not; 0-0 if there is none. It takes a
+// step for each bundle of delayed entries, as a search for one id may do.
+func (s *Stream) LastIDOnDisk() ID {
+	last := s.LastBundledID()
+	for b := range s.DelayedBundles(MinID) {
+		if last.Less(b.Last) {
+			last = b.Last
+		}
+	}
+	return last
+}
+
+// hasDelayed reports whether s has the entry e with the same fields: among its delayed entries, or
+// else already in the stream.
+func (s *Stream) hasDelayed(e *DelayedEntry, delayed bool) bool {
+	var fields [][]byte
+	if delayed {
+		fields = s.DelayedFields(e.ID)
+	} else if c := s.Scan(e.ID, e.ID); c.Next() {
 		fields = c.Fields(nil)
 	}
 	return slices.EqualFunc(fields, e.Fields, bytes.Equal)

@@ -105,16 +105,22 @@ func readPositions(s *stream.Stream, all *groups.Set) {
 
 // readTwins reads the entries of s, delayed or not, that have the id of a delayed entry of older.
 func readTwins(s, older *stream.Stream) {
-	if !s.HasBundles() {
-		return
-	}
-	for _, mode := range []ReadMode{ReadIfPossible, ReadAlways} {
-		for id := range older.DelayedIDs(stream.MinID) {
-			mode.Read(s, func() {
-				if s.DelayedFields(id) == nil {
-					s.Has(id)
-				}
-			})
+	last := s.LastIDOnDisk()
+	var missed func()
+	for id := range older.DelayedIDs(stream.MinID) {
+		if last.Less(id) {
+			break
 		}
+		read := func() {
+			if s.DelayedFields(id) == nil {
+				s.Has(id)
+			}
+		}
+		if !ReadIfPossible.Read(s, read) {
+			missed = read
+		}
+	}
+	if missed != nil {
+		missed() // ends the attempt
 	}
 }
