@@ -274,10 +274,10 @@ func (c *bundleCheck) locate(state *machine.Machine) {
 		headBad[bad.Name] = bad.Block == bundles.Head
 	}
 	for db, o := range state.BundledStreams() {
-		for b := range o.Stream.Bundles(stream.MinID) {
+		for b := range o.Stream.AllBundles() {
 			note := func(block int, entries int64, first, last stream.ID) {
 				text[bundles.Part{Name: b.Name, Block: block}] += fmt.Sprintf("; %s of %s in db %d, %v to %v",
-					cli.Count(entries, "entry", "entries"), resp.Quote([]byte(o.Key())), db, first, last)
+					cli.Entries(entries, b.Delayed), resp.Quote([]byte(o.Key())), db, first, last)
 			}
 			if whole, bad := headBad[b.Name]; whole {
 				note(bundles.Head, b.Entries, b.First, b.Last)

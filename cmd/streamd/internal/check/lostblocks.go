@@ -124,22 +124,27 @@ func (r *replay) lossOf(db int, key []byte) int {
 func (r *replay) drop(damage *bundles.DamageError, atMS int64) error {
 	var drops []machine.Logged
 	for db, o := range r.state.BundledStreams() {
-		for b := range o.Stream.Bundles(stream.MinID) {
-			if b.Name == damage.Name {
-				drops = append(drops, machine.Logged{
-					Kind:    machine.XDamagedDrop,
-					DB:      db,
-					AtMS:    atMS,
-					Key:     []byte(o.Key()),
-					IDs:     []stream.ID{b.First},
-					Numbers: []int64{int64(damage.Block)},
-				})
+		for b := range o.Stream.AllBundles() {
+			if b.Name != damage.Name {
+				continue
 			}
+			drop := machine.Logged{
+				Kind:    machine.XDamagedDrop,
+				DB:      db,
+				AtMS:    atMS,
+				Key:     []byte(o.Key()),
+				IDs:     []stream.ID{b.First},
+				Numbers: []int64{int64(damage.Block)},
+			}
+			if b.Delayed {
+				drop.N[machine.DamagedDelayedParts] = 1
+			}
+			drops = append(drops, drop)
 		}
 	}
 	err := fmt.Errorf("cannot drop the damaged entries from any stream: %w", damage)
 	for _, op := range drops {
-		before := r.state.StreamAt(op.DB, op.Key).Stream.Len()
+		before := r.entriesAt(op.DB, op.Key)
 		if r.state.Apply(&machine.Op{Logged: op}, nil)&machine.Changed == 0 {
 			continue
 		}
@@ -147,7 +152,13 @@ func (r *replay) drop(damage *bundles.DamageError, atMS int64) error {
 		if r.lossOf(op.DB, op.Key) < 0 {
 			r.Losses = append(r.Losses, loss{DB: op.DB, Key: string(op.Key)})
 		}
-		r.Losses[r.lossOf(op.DB, op.Key)].Entries += before - r.state.StreamAt(op.DB, op.Key).Stream.Len()
+		r.Losses[r.lossOf(op.DB, op.Key)].Entries += before - r.entriesAt(op.DB, op.Key)
 	}
 	return err
+}
+
+// entriesAt counts the entries of a stream, and its delayed ones.
+func (r *replay) entriesAt(db int, key []byte) int64 {
+	s := r.state.StreamAt(db, key).Stream
+	return s.Len() + s.NumDelayed()
 }

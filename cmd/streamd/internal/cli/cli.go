@@ -37,6 +37,14 @@ func Count(n int64, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
+// Entries returns a number of entries, which may be delayed ones.
+func Entries(n int64, delayed bool) string {
+	if delayed {
+		return Count(n, "delayed entry", "delayed entries")
+	}
+	return Count(n, "entry", "entries")
+}
+
 // Thousands formats a count like 1,250,000.
 func Thousands(n int64) string {
 	text := strconv.FormatInt(n, 10)

@@ -19,7 +19,6 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/restore"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
-	"github.com/streamd/streamd/stream"
 )
 
 // showSnapshot shows every key: a string with its value, a stream as XINFO STREAM FULL shows it. A
@@ -121,8 +120,8 @@ func showKey(w *cli.Printer, m *machine.Machine, db int, key []byte) error {
 	}
 	w.Linef("db %d %s %s%s %s", db, kind.Text, resp.Quote(key), expiry, text)
 	if s != nil {
-		for b := range s.Stream.Bundles(stream.MinID) {
-			w.Linef("    bundle %s: %s, %v to %v, %d bytes", b.Name, cli.Count(b.Entries, "entry", "entries"), b.First, b.Last, b.DataBytes)
+		for b := range s.Stream.AllBundles() {
+			w.Linef("    bundle %s: %s, %v to %v, %d bytes", b.Name, cli.Entries(b.Entries, b.Delayed), b.First, b.Last, b.DataBytes)
 		}
 	}
 	return w.Err
