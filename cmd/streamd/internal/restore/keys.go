@@ -84,6 +84,8 @@ func (k *Key) image() *machine.KeyImage {
 	return image
 }
 
+func (k *Key) mayHaveBundles() bool { return k.isStream && (k.deleted != nil || k.in.HasBundles()) }
+
 func (c Choice) keysOf(m *machine.Machine) (keys []*Key) {
 	for db := range m.Databases() {
 		m.EachKey(db, func(name string, kind machine.ValueType) {

@@ -81,12 +81,11 @@ func (x *loss) findDue(s *stream.Stream, nowMS int64) {
 	if s.NextDeadline() <= nowMS {
 		x.due = s.Clone().TakeDue(nil, nowMS, math.MaxInt)
 	}
-	s.EachDelayed(stream.MinID, func(id stream.ID, _ [][]byte) bool {
+	for id := range s.DelayedIDs(stream.MinID) {
 		if ms, ok := s.DelayedDeadline(id); ok && ms <= nowMS {
 			x.delayed = append(x.delayed, id)
 		}
-		return true
-	})
+	}
 	x.entries = int64(len(x.due) + len(x.delayed))
 }
 

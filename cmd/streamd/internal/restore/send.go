@@ -35,6 +35,7 @@ type Sender struct {
 	client   *connect.Client
 	step     *progress.Step
 	failures []string
+	disk     diskUse
 }
 
 // Connect makes sure that the server can take keys, so that no backup is read in vain.
@@ -57,6 +58,9 @@ func (s *Sender) sendAll(keys []*Key, l *limits) error {
 		return err
 	}
 	if err := s.refuseTaken(keys); err != nil {
+		return err
+	}
+	if err := s.checkDelayed(keys); err != nil {
 		return err
 	}
 	if err := l.conclude(s.Report); err != nil {
@@ -165,7 +169,7 @@ func (s *Sender) send(keys []*Key) error {
 		case k.taken && !s.merges(k) && !s.Replace:
 			s.Skipped++
 		case k.isStream && (p.Bytes > maxAtOnce || k.taken && s.merges(k)):
-			err = s.recordOutcome(p, s.sendStream(p))
+			err = s.recordOutcome(p, s.sendWithDelayed(p))
 		case p.Bytes > maxAtOnce && p.Parts() != nil:
 			err = s.recordOutcome(p, s.sendLarge(p))
 		default:

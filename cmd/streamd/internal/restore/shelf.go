@@ -69,6 +69,7 @@ type bundleCache struct {
 	swept   int                       // size of made after the last sweep
 	fetched []bundles.Name            // in scratch, the oldest first
 	damaged map[bundles.Name]bool     // damaged bundles that were fetched anyway
+	spare   int                       // how many more bundles than usual scratch keeps
 }
 
 func openShelf(ctx context.Context, dir string, from origin, o bundles.Options) (*bundleCache, error) {
@@ -133,7 +134,7 @@ func (s *bundleCache) sourceOf(name bundles.Name) stream.Source {
 func (s *bundleCache) fetch(name bundles.Name) error {
 	if s.scratch != "" {
 		s.fetched = append(s.fetched, name)
-		if len(s.fetched) > 2*spareBundles {
+		if len(s.fetched) > 2*spareBundles+s.spare {
 			old := s.fetched[:spareBundles]
 			s.fetched = s.fetched[spareBundles:]
 			if err := s.keepOnly(func(n bundles.Name) bool { return s.made[n] || !slices.Contains(old, n) }); err != nil {
@@ -147,6 +148,21 @@ func (s *bundleCache) fetch(name bundles.Name) error {
 		return s.from.fetchDamaged(s.ctx, name, s.Store)
 	}
 	return err
+}
+
+// spareDelayed makes room for all bundles of the delayed entries of each key. They overlap, so they
+// are read side by side, and would otherwise be fetched again for each block.
+func (s *bundleCache) spareDelayed(keys []*Key) {
+	for _, k := range keys {
+		if !k.mayHaveBundles() {
+			continue
+		}
+		n := 0
+		for range k.image().Stream.DelayedBundles(stream.MinID) {
+			n++
+		}
+		s.spare = max(s.spare, n)
+	}
 }
 
 func (s *bundleCache) keepOnly(wanted func(bundles.Name) bool) error {

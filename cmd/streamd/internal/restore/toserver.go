@@ -29,6 +29,7 @@ func (s *Source) ToServer(ctx context.Context, to *Sender, c Choice, o Options) 
 		}
 		return fmt.Errorf("nothing was changed: no key matches '%s'%s", strings.Join(lacking, "' or '"), hint)
 	}
+	shelf.spareDelayed(b.keys)
 	limits := newLimits(o)
 	err = to.sendAll(b.keys, limits)
 	s.Tally = limits.Tally
@@ -54,7 +55,7 @@ func (s *Source) findKeys(b *builder) (err error) {
 }
 
 func bundlesOf(s *stream.Stream) (names []bundles.Name) {
-	for b := range s.Bundles(stream.MinID) {
+	for b := range s.AllBundles() {
 		names = append(names, b.Name)
 	}
 	return names
@@ -64,7 +65,7 @@ func bundlesOf(s *stream.Stream) (names []bundles.Name) {
 func (b *builder) checkBundlesOf(keys []*Key) error {
 	var names []bundles.Name
 	for _, k := range keys {
-		if b.from.target != nil && k.isStream && (k.deleted != nil || k.in.HasBundles()) {
+		if b.from.target != nil && k.mayHaveBundles() {
 			names = append(names, bundlesOf(k.image().Stream)...)
 		}
 	}
