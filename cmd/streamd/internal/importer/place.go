@@ -150,7 +150,17 @@ func (p *Place) fitting(db int, keys [][]byte) (n int, err error) {
 		return n, err
 	}
 	sizes, err = p.Each(db, keys[:n], []string{"XCFGGET"}) // MEMORY USAGE does not count bundles
-	return countFitting(sizes, func(v resp.Value) int64 { return connect.Pairs(v).Int("bytes-disk") }), err
+	return countFitting(sizes, p.bytesOnDisk), err
+}
+
+// bytesOnDisk estimates from a reply of XCFGGET how much of a stream's image comes from bundles.
+func (p *Place) bytesOnDisk(config resp.Value) int64 {
+	figures := connect.Pairs(config)
+	size := figures.Int("bytes-disk")
+	if n := figures.Int("delayed"); p.whole && n > 0 { // the reply lacks their size
+		size += max(n<<10, unknownBytes)
+	}
+	return size
 }
 
 func countFitting(replies []resp.Value, size func(resp.Value) int64) int {
