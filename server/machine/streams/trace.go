@@ -360,6 +360,8 @@ func (t *traceWriter) entry(m *machine.Machine, op *machine.Op, o *machine.Objec
 	case len(search.found) > 0, t.removed: // the other rows say enough
 	case search.cut && s.Fate(id) != stream.Never:
 		t.row(0, traceUnclear, "", "", 0)
+	case pendingAnywhere(o, id): // a rewrite of its bundle may have left no other trace
+		t.row(0, traceRemoved, "", "", 0)
 	default:
 		t.row(0, map[stream.Fate]string{stream.Never: traceNever, stream.Removed: traceRemoved, stream.Unclear: traceUnclear}[s.Fate(id)], "", "", 0)
 	}
@@ -385,6 +387,15 @@ func (t *traceWriter) wayBack(m *machine.Machine, op *machine.Op, o *machine.Obj
 	if why := whyStays(m, op, o, letter, false); why != "" {
 		t.row(0, why, string(letter.stream), string(letter.group), 0)
 	}
+}
+
+// pendingAnywhere reports whether some group of o has the id among its pending entries.
+func pendingAnywhere(o *machine.Object, id stream.ID) (pending bool) {
+	o.Groups.Ascend(func(g *groups.Group) bool {
+		_, pending = g.Get(id)
+		return !pending
+	})
+	return pending
 }
 
 // group writes the state of the entry in the group g.
