@@ -25,6 +25,8 @@ import (
 //	timed work, a rewrite       diskdue.go         the stream leaves the head of the due queue
 //	a frame of a follower       diskreplica.go     the group's goroutine waits
 //	the rest of a long reply    loop/diskreply.go  the connection gets no turn
+//
+// Delayed entries that fall due on disk also wait for memory, see diskarrivals.go.
 
 // diskReads is the part of the executor that reads bundles. Its callers pass it the work to
 // attempt.
