@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -23,8 +24,30 @@ const (
 
 // keyNotes are the notes about the key that is being read.
 type keyNotes struct {
-	stream    []byte // a payload of EncodeWhole, without its tail
-	deadlines []byte // deadlines of the elements not read yet; nil without the note
+	stream      [][]byte // the pieces of a payload of EncodeWhole, without its tail
+	streamBytes int      // size of that payload; above most, pieces are missing
+	deadlines   []byte   // deadlines of the elements not read yet; nil without the note
+}
+
+func (n *keyNotes) addStream(piece []byte) {
+	if n.stream == nil {
+		n.stream = [][]byte{{typeWhole}}
+		n.streamBytes = 1 + tailBytes
+	}
+	n.streamBytes += len(piece)
+	if n.streamBytes <= most {
+		n.stream = append(n.stream, bytes.Clone(piece))
+	}
+}
+
+// takeStream returns the payload, and frees its pieces.
+func (n *keyNotes) takeStream() []byte {
+	payload := make([]byte, 0, n.streamBytes)
+	for _, piece := range n.stream {
+		payload = append(payload, piece...)
+	}
+	clear(n.stream)
+	return seal(payload, 0, newest)
 }
 
 // TakePolicies returns the commands that set the policies which Next has passed since the last
@@ -46,12 +69,8 @@ func (f *File) note(name string, value []byte) {
 		f.part.Blessed = true
 	case name == noteDeadlines:
 		f.about.deadlines = append(f.about.deadlines, value[1:]...)
-	case name == noteStream && f.about.stream == nil:
-		f.about.stream = append([]byte{typeWhole}, value[1:]...)
 	case name == noteStream:
-		if len(f.about.stream) <= most { // wholeStream skips a larger one
-			f.about.stream = append(f.about.stream, value[1:]...)
-		}
+		f.about.addStream(value[1:])
 	default:
 		r, words := reader{b: value[1:]}, [][]byte{[]byte("XPOLICY"), []byte("SET")}
 		for len(r.b) > 0 {
@@ -113,13 +132,14 @@ func (v *Value) withDeadlines(deadlinesMS []int64) []byte {
 
 // wholeStream reads a stream that has a noteStream. Only its entries come from Redis's form.
 func (f *File) wholeStream(kind byte, fields []field) {
-	in, rest := &f.in, seal(f.about.stream, 0, newest)
-	if len(rest) > most {
+	in := &f.in
+	if f.about.streamBytes > most {
 		in.passFields(fields)
 		f.part.Skipped = "a stream whose pending and delayed entries take more than 512 MiB; " +
 			"`streamd backup` and `streamd restore` can move it"
 		return
 	}
+	rest := f.about.takeStream()
 	whole, err := DecodeWhole(rest)
 	if newer, ok := errors.AsType[TypeError](err); ok {
 		f.err = FormError(fmt.Sprintf("key '%.100s' is %s", f.key, string(newer)))

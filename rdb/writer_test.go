@@ -78,3 +78,16 @@ func TestDamagedNotesAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestStreamWithTooLongRestIsSkipped(t *testing.T) {
+	file := writtenFile(t)
+	defer func(before int) { most = before }(most)
+	most = 30
+	f, err := newFile(bytes.NewReader(file), inputBytes, largestWhole, portionBytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p, err := f.Next(); err != nil || !strings.Contains(p.Skipped, "streamd restore") {
+		t.Errorf("the first key is %+v, %v", p, err)
+	}
+}
