@@ -10,6 +10,7 @@ import (
 
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // delay adds entries that are due in the second hour from now, in scattered order. It returns their
@@ -150,6 +151,7 @@ func TestArrivalsAwaitMemory(t *testing.T) {
 }
 
 func TestArrivalsInManyFullStreams(t *testing.T) {
+	suite.Long(t, "it fills two servers")
 	for _, setting := range []string{"0", "64mb"} {
 		d := onDisk(t, crashfs.New(), scarce...)
 		var ids [][]string
@@ -298,6 +300,7 @@ func TestDamagedDelayedBundle(t *testing.T) {
 }
 
 func TestPurgeOfDelayed(t *testing.T) {
+	suite.Long(t, "it waits for a slow disk")
 	for _, settings := range [][]string{{tiny}, scarce} {
 		d := onDisk(t, crashfs.New(), append(settings, "stream-compression no")...)
 		size := len(entryText)
