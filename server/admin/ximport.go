@@ -49,6 +49,10 @@ func ximportRows() []command.Spec {
 func ximportOpen(c *command.Ctx) {
 	c.S.OpenStream = nil
 	withStream(c, func(m *machine.Machine, o *machine.Object) {
+		if err := roomForDelayed(c, o.Stream.DelayedDiskBytes()); err != nil {
+			c.W.Error(err)
+			return
+		}
 		image, all := o.Stream.Freeze(), o.Groups.Freeze()
 		empty := image.WithoutEntries()
 		c.S.OpenStream = &session.OpenStream{DB: c.S.DB, Key: string(c.Args[2]), Image: image, Limits: m.NodeLimits()}
@@ -56,8 +60,12 @@ func ximportOpen(c *command.Ctx) {
 		if seconds, size := image.Idmp().Config(); seconds == m.Params().IdmpDuration && size == m.Params().IdmpMaxsize {
 			usual = 1
 		}
+		key := c.S.OpenStream.Key
 		c.Later = func(context.Context) func(*resp.Writer) {
-			rest := rdb.EncodeWhole(empty, all)
+			rest, err := readPayload(key, func() ([]byte, error) { return rdb.EncodeWhole(empty, all), nil })
+			if err != nil {
+				return func(w *resp.Writer) { w.Error(err) }
+			}
 			return func(w *resp.Writer) {
 				w.Array(3)
 				w.Int(image.Len())
@@ -66,6 +74,19 @@ func ximportOpen(c *command.Ctx) {
 			}
 		}
 	})
+}
+
+// roomForDelayed returns an error unless one reply can hold delayed entries of that size on disk.
+func roomForDelayed(c *command.Ctx, size int64) error {
+	if size > machine.MaxStringBytes {
+		return resp.ErrStringTooLong
+	}
+	host := c.Node.Host
+	if limit := host.MostMemory(); size > machine.PartBytes && limit > 0 && host.UsedMemory()+size > limit {
+		return resp.Error(fmt.Sprintf("OOM the delayed entries of this stream need %d MiB, more than the process has left: "+
+			"use streamd backup", size>>20+1))
+	}
+	return nil
 }
 
 const errNotOpen resp.Error = "ERR this stream is not open on this connection: send XIMPORT OPEN first"
@@ -101,23 +122,28 @@ func nextPart(open *session.OpenStream) ([]byte, error) {
 	return payload, nil
 }
 
-// payloadLater answers with a payload of the stream at key. encode runs without the lock, and may
-// read bundles.
+// payloadLater answers with the result of readPayload.
 func payloadLater(key string, encode func() ([]byte, error)) command.Later {
 	return func(context.Context) func(*resp.Writer) {
-		var payload []byte
-		err := bundles.Catch(func() (err error) {
-			payload, err = encode()
-			return err
-		})
-		if damage, ok := errors.AsType[*bundles.DamageError](err); ok {
-			err = resp.Error(fmt.Sprintf("DAMAGED entries of '%s' cannot be read from %s", key, damage.File))
-		} else if err != nil && !errors.As(err, new(resp.Error)) {
-			err = resp.Error("ERR entries on disk cannot be read now, try again: " + err.Error())
-		}
+		payload, err := readPayload(key, encode)
 		if err != nil {
 			return func(w *resp.Writer) { w.Error(err) }
 		}
 		return func(w *resp.Writer) { w.BulkLater(payload) }
 	}
+}
+
+// readPayload returns a payload of the stream at key, or an error reply. encode runs without the
+// lock, and may read bundles.
+func readPayload(key string, encode func() ([]byte, error)) (payload []byte, err error) {
+	err = bundles.Catch(func() (err error) {
+		payload, err = encode()
+		return err
+	})
+	if damage, ok := errors.AsType[*bundles.DamageError](err); ok {
+		err = resp.Error(fmt.Sprintf("DAMAGED entries of '%s' cannot be read from %s", key, damage.File))
+	} else if err != nil && !errors.As(err, new(resp.Error)) {
+		err = resp.Error("ERR entries on disk cannot be read now, try again: " + err.Error())
+	}
+	return payload, err
 }

@@ -95,3 +95,10 @@ func TestDumpOfDelayed(t *testing.T) {
 	c.Want("+PONG", "PING")
 	to.Client().Want(":0", "EXISTS", "q")
 }
+
+func TestOpenOfLostDelayed(t *testing.T) {
+	t.Parallel()
+	from := startWithDelayed(t)
+	loseBundles(from)
+	from.Client().WantText("DAMAGED", "XIMPORT OPEN q")
+}
