@@ -73,12 +73,7 @@ func (e *encoder) stream(s *Stream) {
 	if s.ext != nil {
 		e.delayed(&s.ext.delayed)
 	}
-	if s.ext.hasFields() {
-		e.fields(s)
-	} else if s.idmp.Dated() {
-		e.item(tagEnd)
-		e.endField()
-	}
+	e.trailer(s)
 }
 
 // eachBlock visits the blocks, oldest first.

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"encoding/hex"
+	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/internal/policy"
@@ -26,6 +27,30 @@ const (
 		"00000056a8c97709d00f808080808020ffe3bb7a21b75dec31000000e4f8327a0a1b000473756d730166016e00016e022e6e036f757400140a01000a00130101760a01000104" +
 		"312e3530000104312e353002000000f09ff9aa0b010b0000006fdb8f9f0bf60404000001670163010100000051537d5200"
 )
+
+// goldenDelayed has a bundle with three delayed entries, of which the second is cancelled.
+const goldenDelayed = "17000000b458bad60400000000000064640000000000000000000000000300440000004017a3e710fc790950fb269ee6" +
+	"1117d423274268b882333e649b27f0a7e77a09ce269fcf7fd00f808080808020020101030000003be803012ed007022e" +
+	"00030102000000000000000100000051537d5200"
+
+func TestGoldenDelayedBundle(t *testing.T) {
+	src, s := newShelf(), New()
+	delay(t, s, 2000, pair("a", "b"), "note")
+	cancelled := delay(t, s, 3000, pair("a", "c"), "")
+	last := delay(t, s, 4000, pair("d", "e"), "")
+	s.BundleDelayed(src, MinID, 1<<20)
+	s.CancelDelayed(cancelled)
+	if got := hex.EncodeToString(s.Encode(nil)); got != goldenDelayed {
+		t.Fatalf("got %s", got)
+	}
+	read, err := DecodeBundled(hex.NewDecoder(strings.NewReader(goldenDelayed)), nil, src)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if fields := read.DelayedFields(last); read.NumDelayed() != 2 || len(fields) != 2 || string(fields[1]) != "e" {
+		t.Errorf("%d entries, and the last has %q", read.NumDelayed(), fields)
+	}
+}
 
 // goldenStream returns the stream that golden2 encodes.
 func goldenStream(t *testing.T) *Stream {
