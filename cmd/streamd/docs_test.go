@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	docLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	docLink    = regexp.MustCompile(`\]\(([^)\s"]+)\)`) // a quote means a generic call in Go
 	docHeading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	docFence   = regexp.MustCompile("(?ms)^```.*?^```")
 	docPunct   = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
