@@ -6,12 +6,12 @@ import logging
 import pickle
 import threading
 import time
-import unittest
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
+from unittest import mock
 
 import redis
 from test_streamd import PATIENCE, SOCKET, Case, client
@@ -283,13 +283,21 @@ class Errors(Case):
         self.assertEqual((seen, self.errors()), ([1, 1, 2], ["Permanent: no card"]))
 
 
-class Cancellation(unittest.TestCase):
-    def test_each_message_has_one_event(self) -> None:
-        given = threading.Event()
-        first, second = Message("s", "1-0", {}), Message("s", "2-0", {})
-        first.cancelled.set()
-        self.assertEqual((first.cancelled.is_set(), second.cancelled.is_set()), (True, False))
-        self.assertIs(Message("s", "3-0", {}, 1, given).cancelled, given)
+class Cancellation(Case):
+    def test_the_event_can_be_patched(self) -> None:
+        seen = []
+
+        def handle(m: Message) -> None:
+            with mock.patch.object(m, "cancelled"):
+                pass
+            event = vars(m)["cancelled"]
+            seen.append((isinstance(event, threading.Event), event.wait(0)))
+            event.set()
+            seen.append((m.cancelled.is_set(), m.cancelled.wait()))
+
+        self.queue.add_many([{"n": 1}, {"n": 2}])
+        self.queue.work("g", handle, concurrency=1, until_empty=True, keep=60)
+        self.assertEqual(seen, [(True, False), (True, True)] * 2)
 
 
 class States(Case):

@@ -4,7 +4,7 @@ import math
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Literal, TypeVar, cast, overload
+from typing import Any, Literal, TypeVar, overload
 
 from ._json import Validator, read
 from ._values import Duration, Fields, entry_words, milliseconds, nonempty
@@ -53,20 +53,6 @@ def payload(fields: Mapping[str, str], kind: Any) -> Any:
         raise Permanent(f"the field data is not the expected JSON: {error}") from None
 
 
-class _EventOnDemand:
-    """A field that makes its Event at the first use. An Event costs a tenth of an empty job."""
-
-    def __get__(self, message: object, owner: type | None = None) -> object:
-        if message is None:
-            return self
-        members = vars(message)
-        return members.get("_event") or members.setdefault("_event", threading.Event())  # two threads get the same
-
-    def __set__(self, message: object, event: object) -> None:
-        if event is not self:
-            vars(message)["_event"] = event
-
-
 @dataclass
 class Message:
     """One delivery of an entry of a stream."""
@@ -75,7 +61,7 @@ class Message:
     id: str
     fields: dict[str, str]
     attempt: int = 1
-    cancelled: threading.Event = field(default=cast(threading.Event, _EventOnDemand()), repr=False, compare=False)
+    cancelled: threading.Event = field(default_factory=threading.Event, repr=False, compare=False)
     """Is set if the delivery is lost, or `timeout` or `stop_timeout` is over. Raise an exception then."""
     last_attempt: bool = field(default=False, repr=False, compare=False)
     """A failure of this attempt makes a dead letter."""

@@ -11,6 +11,7 @@ from logging import ERROR, INFO, WARNING
 from queue import SimpleQueue
 from typing import Any, Literal, NamedTuple
 
+from ._event import LazyEvent
 from ._failure import describe, summary
 from ._group import Group
 from ._link import code
@@ -48,7 +49,7 @@ class Delivery:
     def __init__(self, group: Group, entry: list[Any], asked_at: float) -> None:
         self.group = group
         self.id, words, self.attempt, self.receipt = entry
-        self.message = Message(group.stream, self.id, pairs(words), self.attempt)
+        self.message = Message(group.stream, self.id, pairs(words), self.attempt, LazyEvent())
         self.message.last_attempt = 0 < group.max_attempts <= self.attempt
         self.started_at = time.monotonic()
         self.confirmed_at = asked_at  # when the read, or the last confirmed heartbeat, was sent
