@@ -325,3 +325,18 @@ func TestPurgeOfDelayed(t *testing.T) {
 		onDisk(t, d.fs.Fork()).wantIDs("XDELAYED s", kept)
 	}
 }
+
+// The libraries send XTRACE to cancel a job.
+func TestTraceOfDelayedReadsNoLetters(t *testing.T) {
+	d := onDisk(t, crashfs.New(), scarce...)
+	id := d.do("XADD s DELAY 1h * f v")
+	for range 1200 {
+		d.do("XADD {s}:dead * f " + entryText)
+	}
+	d.until("the writer rests", func() bool { return d.info("stream_memory_unwritten") == 0 })
+	before := d.info("disk_reads")
+	rows := d.entries("XTRACE s " + id)
+	if reads := d.info("disk_reads") - before; reads > 0 || string(rows[0].Elems[1].Text) != "delayed" {
+		t.Errorf("%d reads for %v", reads, rows)
+	}
+}

@@ -134,7 +134,7 @@ func (s *letterSearch) begin(m *machine.Machine, o *machine.Object, id stream.ID
 		seen[key] = true
 	}
 	here := o.Stream.Has(id)
-	if !here && o.Stream.Fate(id) == stream.Never {
+	if !here && (o.Stream.IsDelayed(id) || o.Stream.Fate(id) == stream.Never) {
 		return
 	}
 	o.Groups.Ascend(func(g *groups.Group) bool {
