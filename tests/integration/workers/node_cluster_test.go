@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/streamd/streamd/tests/integration/internal/kit"
@@ -88,7 +87,7 @@ func TestNodeLeavesFrozenLeader(t *testing.T) {
 	stdin := kit.Must[io.WriteCloser](t)(cmd.StdinPipe())
 	producer := suite.Start(t, cmd)
 	producer.Until("its first job", func() bool { return strings.Contains(producer.Log.String(), "connected") })
-	kit.Equal(t, "the signal", leader.Cmd.Process.Signal(syscall.SIGSTOP), nil)
+	freezeServer(t, leader)
 	_ = stdin.Close()
 	if err := producer.Wait(); err != nil {
 		t.Fatalf("%v\n%s", err, producer.Log)

@@ -68,7 +68,7 @@ func TestExpressExample(t *testing.T) {
 	c.await("/orders/seven", `^404 `)
 	c.await("/orders/1-1", `^404 `)
 
-	kit.Equal(t, "the signal", server.Cmd.Process.Signal(syscall.SIGSTOP), nil)
+	freezeServer(t, server)
 	kit.Equal(t, "a frozen server", c.ask("POST", "/orders", `{"cents":1990}`, "second"), `503 {"mayExist":true}`)
 	c.await("/ready", `^503 {"alive":true,.*"waiting for the server"`)
 	kit.Equal(t, "the signal", server.Cmd.Process.Signal(syscall.SIGCONT), nil)
