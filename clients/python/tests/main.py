@@ -4,4 +4,6 @@ import os
 import sys
 import unittest
 
-unittest.main(None, argv=["main", "discover", "--start-directory", os.path.dirname(__file__), *sys.argv[1:]])
+# With --buffer, only the tests that fail show their output.
+folder = os.path.dirname(__file__)
+unittest.main(None, argv=["main", "discover", "--buffer", "--start-directory", folder, *sys.argv[1:]])

@@ -19,7 +19,18 @@ from typing import Any, Literal
 import redis
 import redis.asyncio
 
-from streamd import AddManyError, AsyncQueue, Handler, Later, Message, Permanent, Queue, WorkerError, json_fields
+from streamd import (
+    AddManyError,
+    AsyncQueue,
+    Handler,
+    Later,
+    Message,
+    Permanent,
+    Queue,
+    Worker,
+    WorkerError,
+    json_fields,
+)
 
 SOCKET = os.environ["TEST_SOCKET"]
 PATIENCE = 60
@@ -285,6 +296,20 @@ class Working(Case):
             self.queue.work("g", lambda m: subprocess.run("kill $PPID", shell=True))
         self.assertIs(signal.getsignal(signal.SIGTERM), own)
         self.assertEqual(client.xpending(self.stream, "g")["pending"], 0)
+
+    def test_own_signal_handler_during_the_start(self) -> None:
+        workers: list[Worker] = []
+
+        class Interrupted(Queue):
+            def start(self, *args: Any, **options: Any) -> Worker:
+                workers.append(super().start(*args, **options))
+                signal.raise_signal(signal.SIGTERM)
+                return workers[0]
+
+        self.addCleanup(signal.signal, signal.SIGTERM, signal.signal(signal.SIGTERM, lambda *_: sys.exit(7)))
+        with self.assertRaises(SystemExit):
+            Interrupted(client, self.stream).work("g", print)
+        workers[0].wait(0)
 
     def test_asyncio(self) -> None:
         async def main() -> None:

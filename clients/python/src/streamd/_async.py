@@ -20,7 +20,7 @@ from ._options import Settings, WorkOptions
 from ._producers import producers_of
 from ._queue import Queue
 from ._server import Client
-from ._signals import stop_on_signals
+from ._signals import release_signals, stop_on_signals
 from ._values import Duration
 from ._worker import Worker
 
@@ -95,8 +95,9 @@ class AsyncQueue:
         """Runs a worker until it ends. SIGINT, SIGTERM and the cancellation of the task stop it."""
         with stop_on_signals(lambda: self.start(group, handler, **options)) as worker:
             try:
+                release_signals()
                 await worker
-            except asyncio.CancelledError:
+            except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):
                 worker.stop()
                 await worker
                 raise

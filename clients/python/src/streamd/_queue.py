@@ -16,7 +16,7 @@ from ._middleware import AddMiddleware, around_adding, checked
 from ._options import Settings, WorkOptions
 from ._producers import producers_of
 from ._server import Client
-from ._signals import stop_on_signals
+from ._signals import release_signals, stop_on_signals
 from ._status import Status, status_of
 from ._values import Command, Duration, Fields, entry_words, milliseconds, nonempty
 from ._worker import Worker
@@ -176,6 +176,7 @@ class Queue:
         """Runs a worker until it ends. In the main thread, SIGINT and SIGTERM stop it."""
         with stop_on_signals(lambda: self.start(group, handler, **options)) as worker:
             try:
+                release_signals()
                 worker.wait()
             except (KeyboardInterrupt, SystemExit):  # from the program's own signal handler
                 worker.stop()

@@ -13,16 +13,18 @@ from ._worker import Worker
 _SIGNALS = signal.SIGINT, signal.SIGTERM
 _workers: list[Worker] = []
 _previous: dict[int, Any] = {}  # the handlers that _on_signal has replaced
-_received: set[int] = set()
+_held: list[int] | None = None  # while a worker starts, the signals that have arrived
 _forking = threading.local()
 
 
 @contextmanager
 def stop_on_signals(start: Callable[[], Worker]) -> Iterator[Worker]:
+    """Holds signals back until `release_signals`, because an exception of a handler would lose the worker."""
+    global _held
     if threading.current_thread() is not threading.main_thread():  # only that one may set handlers
         yield start()
         return
-    _received.clear()
+    _held = []
     if not _workers:
         for number in _SIGNALS:
             _previous[number] = signal.signal(number, _on_signal)
@@ -30,18 +32,28 @@ def stop_on_signals(start: Callable[[], Worker]) -> Iterator[Worker]:
     try:
         worker = start()
         _workers.append(worker)
-        if _received:  # during the start
-            worker.stop()
         yield worker
     finally:
         if worker in _workers:
             _workers.remove(worker)
         if not _workers:
             _restore()
+        release_signals()
+
+
+def release_signals() -> None:
+    """Handles the signals that have arrived during the start. The program's own handlers may raise."""
+    global _held
+    if threading.current_thread() is threading.main_thread():
+        held, _held = _held or [], None
+        for number in held:
+            signal.raise_signal(number)
 
 
 def _on_signal(number: int, frame: FrameType | None) -> None:
-    _received.add(number)
+    if _held is not None:
+        _held.append(number)
+        return
     for worker in _workers:
         worker.stop()
     previous = _previous.get(number)
@@ -67,6 +79,8 @@ def _unblock() -> None:
 
 
 def _reset_child() -> None:
+    global _held
+    _held = None
     _workers.clear()
     _restore()
     _unblock()
