@@ -75,7 +75,7 @@ func (x twins) same(kind string, memory, disk []string) {
 }
 
 // local names the parts of replies that say how entries are stored, or come from a node's samples.
-var local = []string{"bytes-memory", "bytes-disk", "trace-bytes", "without-field", "warning"}
+var local = []string{"bytes-memory", "bytes-disk", "bytes-disk-delayed", "trace-bytes", "without-field", "warning"}
 
 // wordsOf returns the words of a reply, without its local parts.
 func wordsOf(v resp.Value) []string {

@@ -18,7 +18,9 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	settings := m.Policies().Explain(policy.OfStreams, o.Key(), "", o.Stream.Options())
 	lacks, warnings := policy.Lacking(settings), warningsAt(m, op, settings)
 	without := withoutField(m, op, o)
-	later := infoSettings(w, settings, 15+min(len(lacks), 1)+min(len(warnings), 1)+int(min(without, 1)))
+	delayedOnDisk := o.Stream.DelayedDiskBytes()
+	optional := min(len(lacks), 1) + min(len(warnings), 1) + int(min(without, 1)+min(delayedOnDisk, 1))
+	later := infoSettings(w, settings, 15+optional)
 	infoInt(w, "trimmed", n.Trimmed)
 	infoInt(w, "deleted-acked", n.DeletedAcked)
 	infoInt(w, "rejected", n.Rejected+o.Rejected)
@@ -40,6 +42,9 @@ func queryXCfgGet(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	infoMissing(w, lacks)
 	infoWithout(w, without)
 	infoWarnings(w, warnings)
+	if delayedOnDisk > 0 {
+		infoInt(w, "bytes-disk-delayed", delayedOnDisk)
+	}
 	return 0
 }
 

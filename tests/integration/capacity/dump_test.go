@@ -35,3 +35,25 @@ func TestLargeStreamsLeaveTheirContainer(t *testing.T) {
 		})
 	}
 }
+
+// TestImportOfTooManyDelayed: import changes nothing if the delayed entries of a stream do not fit
+// into the source's memory, or into one piece.
+func TestImportOfTooManyDelayed(t *testing.T) {
+	suite.VeryLong(t, "writes hundreds of megabytes")
+	program, err := inMemoryCgroup(t, kit.PlainBinary, 256<<20)
+	if err != nil {
+		t.Skip(err)
+	}
+	source, r := kit.StartTCP(t, program, "--stream-memory", "64mb"), newReminders(t, 1)
+	source.Client().RunLines("SET a 1", "SET z 1")
+	for _, reason := range []string{"more than the process has left", "more than 512 MiB"} {
+		r.add(source, 600_000)
+		target := kit.StartTCP(t, program)
+		args := []string{"import", source.Addr, "--to", target.Addr, "--scan"}
+		kit.WantRun(t, 1, reason, args...)
+		target.Client().Want(":0", "DBSIZE")
+		kit.WantRun(t, 0, "", append(args, "--match", "a")...)
+		kit.WantRun(t, 0, "left out 1: ", append(args, "--accept-skipped")...)
+		target.Client().Want(":2", "EXISTS", "a", backlogQueue(0), "z")
+	}
+}

@@ -42,6 +42,7 @@ func loseBundles(p *kit.Process) {
 func TestImportOfDelayed(t *testing.T) {
 	t.Parallel()
 	from := startWithDelayed(t)
+	from.Client().WantText("bytes-disk-delayed", "XCFGGET q")
 	file := fetchRDB(from, "--rdb")
 	for _, source := range [][]string{{file}, {from.Addr, "--scan"}} {
 		to := kit.StartTCP(t, kit.Binary)

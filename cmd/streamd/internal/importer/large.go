@@ -107,8 +107,7 @@ const errDelayed = resp.Error("ERR the stream has " + connect.HasDelayed + ", wh
 
 func (p *Place) openAtStreamd(db int, key []byte) (image, error) {
 	options, err := p.askKey(db, key, "XCFGGET")
-	sizes := connect.Pairs(options)
-	size := sizes.Int("bytes-memory") + sizes.Int("bytes-disk")
+	size := connect.Pairs(options).Int("bytes-memory") + p.bytesOnDisk(options)
 	if size <= imageBytes {
 		return image{}, err
 	}

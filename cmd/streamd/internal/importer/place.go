@@ -153,14 +153,13 @@ func (p *Place) fitting(db int, keys [][]byte) (n int, err error) {
 	return countFitting(sizes, p.bytesOnDisk), err
 }
 
-// bytesOnDisk estimates from a reply of XCFGGET how much of a stream's image comes from bundles.
+// bytesOnDisk tells from a reply of XCFGGET how much of a stream's image comes from bundles.
 func (p *Place) bytesOnDisk(config resp.Value) int64 {
 	figures := connect.Pairs(config)
-	size := figures.Int("bytes-disk")
-	if n := figures.Int("delayed"); p.whole && n > 0 { // the reply lacks their size
-		size += max(n<<10, unknownBytes)
+	if p.whole {
+		return figures.Int("bytes-disk") + figures.Int("bytes-disk-delayed")
 	}
-	return size
+	return figures.Int("bytes-disk")
 }
 
 func countFitting(replies []resp.Value, size func(resp.Value) int64) int {

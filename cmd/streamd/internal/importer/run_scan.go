@@ -82,6 +82,11 @@ const passPause = 100 * time.Millisecond
 // scanAll copies the keys that differ, in passes, until none differs or the limit of passes is
 // reached. With --follow it runs until the user interrupts it.
 func (x *Run) scanAll(ctx context.Context, from, to *Place) error {
+	if !x.Tolerance.Accept {
+		if err := NewVerifier(from, to, x.Choice).checkDelayed(ctx); err != nil {
+			return err
+		}
+	}
 	s, err := NewScanner(from, to, x.Choice, x.leave)
 	if err != nil {
 		return err

@@ -3,14 +3,12 @@ package importer
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/streamd/streamd/rdb"
-	"github.com/streamd/streamd/resp"
 )
 
 // Scanner copies keys with SCAN and DUMP, from a source that forbids replication. Each pass
@@ -145,16 +143,11 @@ func (s *Scanner) send(db int, key []byte, i image) error {
 	return s.copier.takeImage(db, key, i)
 }
 
-const tooLongForImport = "it needs a piece of more than 512 MiB, as a stream with that many delayed entries does: " +
-	"move it with `streamd backup` and `streamd restore --to`"
-
 // needsCopy reports whether a key has to be sent. It counts a key as left out if sending it would
 // not help.
 func (s *Scanner) needsCopy(db, other int, key []byte, from, to image) bool {
-	if s.from.whole && errors.Is(from.refused, resp.ErrStringTooLong) {
-		s.leave(Left{DB: db, Key: key, Reason: tooLongForImport})
-	} else if from.refused != nil {
-		s.leave(Left{DB: db, Key: key, Reason: from.refused.Error()})
+	if from.refused != nil {
+		s.leave(Left{DB: db, Key: key, Reason: s.from.whyRefused(from.refused)})
 	}
 	if from.payload == nil || from.refused != nil {
 		return false
