@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -146,6 +147,53 @@ func TestArrivalsAwaitMemory(t *testing.T) {
 			d.do("XDEL s " + id)
 		} else if !strings.Contains(err.Error(), "OOM") {
 			t.Fatal(err)
+		}
+	}
+}
+
+// Entries that arrive are written again, before the files that they come from can go.
+func TestArrivalsAwaitDiskSpace(t *testing.T) {
+	suite.Long(t, "it fills a disk")
+	for _, workers := range []bool{false, true} {
+		const spaceBytes = 256 << 20
+		files := crashfs.New()
+		files.SetSpace(spaceBytes)
+		files.SetHook(func(op crashfs.Op) error { // only a real disk keeps the log's segments small
+			if op.Kind == crashfs.Allocate && op.Len > 1<<20 {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		d := onDisk(t, files, append(scarce, "stream-compression no")...)
+		d.do("XGROUP CREATE s g 0 MKSTREAM")
+		ids := d.delay("s", 4000, entryText)
+		d.do("SAVE")
+		freeMiB := int64(30)
+		if workers {
+			freeMiB = 8 // less than the reserve
+		}
+		d.pass(3)
+		free, _ := files.FreeSpace()
+		files.SetSpace(spaceBytes - free + freeMiB<<20)
+		d.fallDue()
+		if workers {
+			for left := ids; len(left) > 0; {
+				got := d.ids("XREADGROUP GROUP g c COUNT 50 BLOCK 0 STREAMS s >")
+				if !slices.Equal(got, left[:len(got)]) {
+					t.Fatalf("the worker gets %v, want %s first", got, left[0])
+				}
+				left = left[len(got):]
+				d.do(fmt.Sprintf("XACKDEL s g IDS %d %s", len(got), strings.Join(got, " ")))
+			}
+		} else {
+			d.until("all have arrived", func() bool { return d.do("XLEN s") == "4000" })
+		}
+		d.until("additions work", func() bool {
+			_, err := d.try("XADD other * f v")
+			return err == nil
+		})
+		if strings.Contains(d.logged(), "level=ERROR") {
+			t.Errorf("workers: %v: %s", workers, d.logged())
 		}
 	}
 }

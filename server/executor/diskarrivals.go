@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/shard"
@@ -18,11 +19,23 @@ const maxLoading = 4 << 20
 const withheldMS = 20
 
 // arrivals is the back pressure on delayed entries that fall due on disk. Unlike those in memory,
-// they take new memory as they arrive.
+// they take new memory and disk space as they arrive.
 type arrivals struct {
 	pressure   *backPressure
 	unadmitted int64 // bytes that have arrived since the spiller last admitted some
 	loading    int64 // sum of dueLoad.counted
+}
+
+// arrived counts entries that have left their bundles.
+func (a *arrivals) arrived(bytes int64) {
+	a.unadmitted += bytes
+	a.pressure.spill.Arrived(bytes)
+}
+
+// refuses reports whether producers are refused for lack of room.
+func (a *arrivals) refuses(sh *shard.Shard, db int) bool {
+	p := a.pressure
+	return p.memory.MemoryRefuses(sh.Machine, db) != nil || p.spill.Stage() >= room.Full
 }
 
 // count notes the size of the blocks that l has, or waits for. l may be nil.
@@ -38,9 +51,9 @@ func (a *arrivals) count(l *dueLoad, bytes int64) {
 type withholding uint8
 
 const (
-	notWithheld       withholding = iota
-	withheldForDisk               // there will be room once some bundles are written, or some loads have ended
-	withheldForMemory             // only clients can make room
+	notWithheld     withholding = iota
+	withheldForDisk             // there will be room once some bundles are written, or some loads have ended
+	withheldForRoom             // memory or disk space is short, and perhaps only clients can make room
 )
 
 // ask is called before the timed work of a stream that has such entries. It also returns how many
@@ -61,21 +74,22 @@ func (a *arrivals) ask(sh *shard.Shard, db int, key []byte, l *dueLoad, steps in
 		return withheldForDisk, steps
 	}
 	o := sh.Machine.StreamAt(db, key)
-	if o == nil || !full {
+	noSpace := !p.spill.TakesArrivals(sh)
+	if o == nil || !full && !noSpace {
 		return notWithheld, steps
 	}
-	// A nearly empty stream gets entries even at the limit, because only its workers may free memory.
+	// A nearly empty stream gets entries even at the limit, because only its workers may make room.
 	// It gets few if they have to stay in memory, because there may be many such streams.
 	if o.Stream.ResidentBytes() < machine.MinBundleBytes {
-		if !p.spill.Spills() || p.spill.Full() {
+		if !p.spill.Spills() || p.spill.Full() || noSpace {
 			steps = min(steps, minCatchUp)
 		}
 		return notWithheld, steps
 	}
-	if roomComes {
+	if roomComes && !noSpace {
 		return withheldForDisk, steps
 	}
-	return withheldForMemory, steps
+	return withheldForRoom, steps
 }
 
 // putOff lets a stream rest after an op that has withheld entries, unless the op has left other

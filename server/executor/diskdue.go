@@ -68,7 +68,7 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 			return more && !putOff(sh, db, key, d.clock.nowMS)
 		}
 		if onDisk > 0 {
-			d.arrivals.unadmitted += onDisk - delayedDiskBytes(sh, db, key)
+			d.arrivals.arrived(onDisk - delayedDiskBytes(sh, db, key))
 		}
 		return more
 	}
@@ -145,7 +145,7 @@ func (d *diskReads) loadingDue(sh *shard.Shard, db int, key []byte) *dueLoad {
 }
 
 // overtakesWithheld reports whether a command has to wait for delayed entries that are due, and are
-// still on disk. At the memory limit, workers and their scripts go on.
+// still on disk. At the limit of memory or disk, workers and their scripts go on.
 func (d *diskReads) overtakesWithheld(sh *shard.Shard, db int, key []byte, spec *command.Spec) bool {
 	l := d.due[dueStream{sh, db, string(key)}]
 	if l == nil || l.withheld == notWithheld || !streams.DueOnDisk(sh.Machine.StreamAt(db, key), d.clock.nowMS) {
@@ -155,7 +155,7 @@ func (d *diskReads) overtakesWithheld(sh *shard.Shard, db int, key []byte, spec 
 	if spec.Traits.Has(command.Appends) {
 		return true
 	}
-	return addsEntries(spec) && (l.withheld == withheldForDisk || d.arrivals.pressure.memory.MemoryRefuses(sh.Machine, db) == nil)
+	return addsEntries(spec) && (l.withheld == withheldForDisk || !d.arrivals.refuses(sh, db))
 }
 
 // mustWait reports whether a command waits for a load: its own, or that of timed work whose

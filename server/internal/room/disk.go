@@ -19,9 +19,10 @@ type Files struct {
 
 // AddShard counts a shard by the sizes of its snapshot and of its state in memory. Log must be set.
 // Small keys take much less space in a snapshot than in memory, so the log also bounds the growth.
-func (f *Files) AddShard(snapshot, state int64) {
+// Entries that come from bundles are in no log; least is a size that the next snapshot has anyway.
+func (f *Files) AddShard(snapshot, state, least int64) {
 	kept := min(state, snapshot)
-	growth := min(state-kept, f.Log-f.growth)
+	growth := min(state-kept, max(f.Log-f.growth, least-kept, 0))
 	f.Snapshots += snapshot
 	f.Next += kept + growth
 	f.growth += growth
@@ -115,6 +116,13 @@ func (d Disk) Stage() Stage {
 		return Crowded
 	}
 	return Ample
+}
+
+// TakesArrivals reports whether delayed entries may leave their bundles after so many bytes that Free
+// does not show yet. They stop before rewrites and the next snapshot do, which free their old files.
+func (d Disk) TakesArrivals(unseen int64) bool {
+	floor := min(d.Floor(), d.DefaultReserve)
+	return floor == 0 || !d.Below(floor-min(d.Margin, floor)/4+unseen)
 }
 
 // SnapshotDue reports whether a snapshot should begin early to free space. changed is how many

@@ -37,7 +37,7 @@ func TestDiskBudget(t *testing.T) {
 	} {
 		f := Files{Free: c.free, Log: c.log}
 		for _, shard := range c.shards {
-			f.AddShard(shard[0], shard[1])
+			f.AddShard(shard[0], shard[1], 0)
 		}
 		d := f.Disk()
 		d.Guarded = true
@@ -76,7 +76,7 @@ func TestExcessFinished(t *testing.T) {
 		"after a drained backlog": {true, 900, 480, 230},
 	} {
 		f := Files{Free: 1200 - c.log, Log: c.log}
-		f.AddShard(400, c.state)
+		f.AddShard(400, c.state, 0)
 		d := f.Disk()
 		d.Lenient = c.lenient
 		if got := f.ExcessFinished(d); got != c.want {

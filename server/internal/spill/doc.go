@@ -3,11 +3,9 @@
 //
 //	budget.go   how much memory entries and the cache may take, and when additions wait
 //	bundle.go   which stream is bundled next
-//	delayed.go  which delayed entries are bundled next
 //	delayed.go  which delayed entries of a stream are bundled next
 //	scan.go     the compaction scan: a periodic walk over all bundles, in steps
 //	rewrite.go  which bundles are rewritten or joined
-//	merge.go    which bundles of delayed entries are merged
 //	merge.go    which bundles of delayed entries are merged
 //	scrub.go    rewriting all blocks with deleted entries, for XPURGE
 //	sweep.go    deleting files, and the snapshot that frees them

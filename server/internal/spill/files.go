@@ -27,7 +27,11 @@ func (s *Spiller) measureFiles() (f room.Files, known bool) {
 	f.Log = s.host.Shards()[0].LogBytes()
 	f.Bundles = s.store.Stats().FileBytes
 	for _, sh := range s.host.Shards() {
-		f.AddShard(sh.SnapshotBytes(), sh.Machine.SizeBytes())
+		entries := int64(0)
+		if f.Bundles > 0 {
+			entries, _ = sh.Machine.EntryBytes()
+		}
+		f.AddShard(sh.SnapshotBytes(), sh.Machine.SizeBytes(), entries/8*7)
 	}
 	if s.options.Saver.Running() == nil {
 		s.turnover.idleUsable = f.Usable()

@@ -37,6 +37,10 @@ func (r *rewrites) considerDelayed(sh *shard.Shard, o *machine.Object, b stream.
 	}
 	lasts := int64(b.Last.MS) >= r.nowMS+r.rules.sparseAfter.Milliseconds() // else it soon goes by itself
 	sparse := 2*b.DataBytes <= b.StoredBytes
+	if r.starved && b.DataBytes <= b.StoredBytes/16*15 { // it cannot go by itself while its entries wait for space
+		lasts = true
+		sparse = true
+	}
 	switch {
 	case r.damaged[b.Name]:
 		if b.DataBytes < b.StoredBytes { // the damaged blocks may contain only deleted entries
@@ -117,12 +121,14 @@ func (u *run) mergeOp(op *machine.Op, maxBytes int64) (left []stream.BundleInfo)
 func (s *Spiller) stepMerge(u *run) (waits, over bool) {
 	op := &s.op
 	u.merged = u.mergeOp(op, s.rules.bundleBytes)
-	if len(u.merged) == 0 {
+	if len(u.merged) == 0 || !s.roomToMerge() {
 		return false, true
 	}
+	pending := s.store.PendingBytes()
 	if !s.host.Rewrite(u.shard, op) {
 		return true, false
 	}
+	s.reserve.unseen += max(s.store.PendingBytes()-pending, 0)
 	u.begun = true
 	s.rewrites.next = s.host.Age() + rewriteEvery
 	o := u.shard.Machine.StreamAt(u.db, op.Key)

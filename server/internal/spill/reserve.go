@@ -28,6 +28,8 @@ type reserve struct {
 	excess    int64     // see room.Files.Excess
 	finished  int64     // see room.Files.ExcessFinished
 	dataBytes int64     // size of the state and the bundles when the stage became room.Full
+	unseen    int64     // bytes of unwritten bundles at the check, and of arrivals and merges since
+	starved   bool      // delayed entries have waited for disk space since the last scan began
 }
 
 // Full reports whether this node has less free disk space than its reserve. Any goroutine may
@@ -43,6 +45,25 @@ func (s *Spiller) Reserve() int64 { return s.reserve.bytes.Load() }
 // roomToRewrite reports whether the disk has room for a rewrite. Rewrites may use a part of the
 // reserve, because they free more than they write.
 func (s *Spiller) roomToRewrite() bool { return !s.Scarce() }
+
+// Arrived counts delayed entries that have left their bundles. They take disk space a second time
+// until those files can go.
+func (s *Spiller) Arrived(bytes int64) { s.reserve.unseen += bytes }
+
+// TakesArrivals reports whether the disks of a shard have room for more such entries.
+func (s *Spiller) TakesArrivals(sh *shard.Shard) bool {
+	r := &s.reserve
+	takes := r.own.TakesArrivals(r.unseen) && (r.stage < room.Overfull || !s.atReserve(sh))
+	r.starved = r.starved || !takes
+	return takes
+}
+
+// roomToMerge reports whether a merge leaves room for the snapshot that frees its old files.
+func (s *Spiller) roomToMerge() bool {
+	disk := s.reserve.own
+	disk.Free -= s.reserve.unseen
+	return disk.Stage() < room.Overfull
+}
 
 func (s *Spiller) freeSpace() (free int64, ok bool) {
 	if s.options.FreeSpace == nil {
@@ -117,6 +138,7 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 		s.options.Tight(room.OldLog.OnDisk(disk.Stage()) == room.Stops)
 	}
 	s.reserve.own = disk
+	s.reserve.unseen = s.store.PendingBytes()
 	free, wanted := disk.Free, disk.Floor()
 	full := disk.Below(wanted)
 	s.reserve.near = disk.Stage() >= room.Crowded

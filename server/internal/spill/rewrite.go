@@ -26,6 +26,7 @@ type rewrites struct {
 	uptime  time.Duration // uptime at which the scan began
 	nowMS   int64         // the time then
 	damaged map[bundles.Name]bool
+	starved bool // see reserve
 	merging mergePlan
 	open    run // the run that ends with the last bundle of the scan so far
 	// sparse maps each half-empty bundle to the uptime at which it was first seen with its present

@@ -65,6 +65,8 @@ func (s *Spiller) stepScan() {
 		v.began, v.ops, v.mark = s.host.Age(), s.countOps(), s.store.Mark()
 		v.urgent, v.number = false, v.number+1
 		s.rewrites.begin(s.rules, v.began, s.host.NowMS(), s.store.Damaged())
+		s.rewrites.starved = s.reserve.starved
+		s.reserve.starved = false
 		for _, sh := range shards {
 			v.walks = append(v.walks, sh.Machine.WalkBundles())
 		}
