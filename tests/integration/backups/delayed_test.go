@@ -141,6 +141,29 @@ func TestSalvageOfDelayed(t *testing.T) {
 	wantDelayed(kit.StartRestored(t, target), want)
 }
 
+// TestRestoreOfDelayedEndsEarly: the later parts find no memory, because the disk takes no bundles.
+func TestRestoreOfDelayedEndsEarly(t *testing.T) {
+	suite.Long(t, "moves 20 MB several times")
+	t.Parallel()
+	p, to := kit.StartTCP(t, kit.Binary), kit.StartTCP(t, kit.Binary, "--stream-memory", "64mb", "--maxmemory", "12mb")
+	obstacle := filepath.Join(to.GivenDir(), "bundles")
+	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	addDelayed(p, 40, 500_000)
+	args := []string{"restore", backedUp(p), "--match", "q", "--to", to.Addr}
+	kit.WantRun(t, 1, "still lacks", args...)
+	if err := os.Remove(obstacle); err != nil {
+		t.Fatal(err)
+	}
+	to.Client().RunLines("CONFIG SET maxmemory 0")
+	kit.WantRun(t, 1, "again with --merge or --replace", args...)
+	kit.WantRun(t, 1, "again with --merge or --replace", append(args, "--skip-existing")...)
+	kit.WantRun(t, 0, "merged", append(args, "--merge")...)
+	wantDelayed(to, delayedOfQ(p))
+	kit.WantRun(t, 0, "skipped 1", append(args, "--skip-existing")...)
+}
+
 func TestRestoreDelayedInParts(t *testing.T) {
 	suite.Long(t, "moves 20 MB several times")
 	t.Parallel()

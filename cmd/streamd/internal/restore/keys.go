@@ -68,6 +68,7 @@ type Key struct {
 	slot, depth int
 	taken       bool // the server has a key of this name
 	mergeable   bool // the key is a stream both here and on the server
+	marked      bool // the server has its mark
 }
 
 func (k *Key) image() *machine.KeyImage {

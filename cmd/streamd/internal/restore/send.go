@@ -57,6 +57,9 @@ func (s *Sender) sendAll(keys []*Key, l *limits) error {
 	if err := s.assess(keys, l); err != nil {
 		return err
 	}
+	if err := s.refuseUnfinished(keys); err != nil {
+		return err
+	}
 	if err := s.refuseTaken(keys); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 // Delayed entries would fall due under a temporary key, so they come in the step that gives a
 // stream its key. If they are too many for one step, they are merged into that key in parts.
+// Meanwhile a mark, which is another key, tells later runs that the stream is not complete.
 
 // minDelayedInParts is the size above which the delayed entries of a stream come in parts.
 const minDelayedInParts = 16 << 20
@@ -47,6 +48,33 @@ func (s *Sender) delayedInParts(from *stream.Stream) bool {
 	return delayedBytes(from) > minDelayedInParts && (s.disk == diskUsed || s.disk == diskUnknown && from.DelayedOnDisk())
 }
 
+// mark returns the name of the key that exists while delayed entries are still to come.
+func (k *Key) mark() string { return k.temporary(0) }
+
+// refuseUnfinished keeps a run from taking a stream for complete that an earlier run has only begun.
+func (s *Sender) refuseUnfinished(keys []*Key) error {
+	var unfinished []string
+	for _, k := range keys {
+		if !k.isStream || delayedBytes(k.image().Stream) <= minDelayedInParts {
+			continue
+		}
+		s.client.Select(k.db)
+		kind, err := s.client.Do("TYPE", k.mark())
+		if err != nil && !connect.Unavailable(err) {
+			return err
+		}
+		k.marked = err == nil && string(kind.Text) != "none"
+		if k.marked && k.taken && !s.Replace && !s.merges(k) {
+			unfinished = append(unfinished, k.String())
+		}
+	}
+	if unfinished == nil {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed, because an earlier run has left these streams without some of their delayed entries:%s\n"+
+		"Run the command again with --merge or --replace", listed(unfinished))
+}
+
 // checkDelayed sets s.disk, and refuses streams whose delayed entries the server cannot take.
 func (s *Sender) checkDelayed(keys []*Key) (err error) {
 	var tooLarge []string
@@ -77,14 +105,30 @@ func (s *Sender) checkDelayed(keys []*Key) (err error) {
 }
 
 // sendWithDelayed is sendStream for any number of delayed entries.
-func (s *Sender) sendWithDelayed(p outgoingKey) error {
-	if !s.delayedInParts(p.Stream) {
-		return s.sendStream(p)
+func (s *Sender) sendWithDelayed(p outgoingKey) (err error) {
+	inParts := s.delayedInParts(p.Stream)
+	if inParts {
+		err = s.sendInParts(p)
+	} else {
+		err = s.sendStream(p)
+	}
+	if err == nil && (inParts || p.marked) {
+		_, err = s.client.Do("DEL", p.mark())
+	}
+	return err
+}
+
+func (s *Sender) sendInParts(p outgoingKey) error {
+	if _, err := s.client.Do("SET", p.mark(), "streamd restore has not sent all delayed entries of this stream"); err != nil {
+		return err
 	}
 	all, rest := p.Stream, *p.KeyImage
 	rest.Stream = all.WithoutDelayed()
 	p.KeyImage = &rest
 	if err := s.sendStream(p); err != nil {
+		if !p.marked {
+			s.discardAfter(err, p.mark())
+		}
 		return err
 	}
 	missing := all.NumDelayed() - rest.Stream.NumDelayed()
