@@ -7,19 +7,29 @@ import (
 	"github.com/streamd/streamd/internal/btrees"
 )
 
-// delayedBlockBytes is the size of the blocks of delayed entries. It is small, because the cache
-// needs one block of each bundle whose entries are falling due.
-const delayedBlockBytes = midBlock
+// The blocks of delayed entries are small, because the cache needs one block of each bundle whose
+// entries are falling due. Small bundles come from many streams, which together have more such
+// blocks than the cache holds. Each entry then costs the read of a block.
+const (
+	delayedBlockBytes      = midBlock
+	smallDelayedBlockBytes = 4 << 10
+	smallDelayedBundle     = 1 << 20
+)
 
 // delayPacker makes a bundle of delayed entries, which come in order.
 type delayPacker struct {
-	to    *Stream
-	rows  []delayRow
-	bytes int64
+	to         *Stream
+	blockBytes int64
+	rows       []delayRow
+	bytes      int64
 }
 
-func newDelayPacker() *delayPacker {
-	return &delayPacker{to: New()}
+// newDelayPacker begins a bundle of about that size, which must be equal on all replicas.
+func newDelayPacker(sizeBytes int64) *delayPacker {
+	if sizeBytes < smallDelayedBundle {
+		return &delayPacker{to: New(), blockBytes: smallDelayedBlockBytes}
+	}
+	return &delayPacker{to: New(), blockBytes: delayedBlockBytes}
 }
 
 // fits reports whether a bundle with so many entries and bytes has room for another entry.
@@ -33,11 +43,11 @@ func (p *delayPacker) add(id ID, fields [][]byte, note []byte) bool {
 	if len(note) > 0 {
 		fields = append(fields, nil, note)
 	}
-	p.to.packed = delayedBlockBytes // a stream of this size makes blocks of this size
+	p.to.packed = p.blockBytes // a stream of this size makes blocks of this size
 	if p.to.Append(id, fields, Limits{}) != nil {
 		return false
 	}
-	row := delayRow{id, p.to.packed - delayedBlockBytes, len(note) > 0}
+	row := delayRow{id, p.to.packed - p.blockBytes, len(note) > 0}
 	p.rows = append(p.rows, row)
 	p.bytes += row.bytes
 	return true
@@ -70,7 +80,12 @@ func (s *Stream) BundleDelayed(src Source, from ID, maxBytes int64) (made Bundle
 	if s.ext == nil || s.ext.delayed.n == 0 {
 		return made, false
 	}
-	q, packer := &s.ext.delayed, newDelayPacker()
+	q, size := &s.ext.delayed, int64(0)
+	q.each(from, func(_ *delayPage, at delayPos) bool {
+		size += int64(at.end - at.texts)
+		return size < min(maxBytes, smallDelayedBundle)
+	})
+	packer := newDelayPacker(size)
 	var fields [][]byte
 	var note []byte
 	q.each(from, func(p *delayPage, at delayPos) bool {
@@ -183,7 +198,11 @@ func (s *Stream) MergeDelayed(ids []ID, maxBytes int64) (made BundleInfo, ok boo
 	if len(entries) == 0 {
 		return made, false
 	}
-	l, packer := s.ext.delayDisk, newDelayPacker()
+	size := int64(0)
+	for _, e := range entries {
+		size += e.bytes
+	}
+	l, packer := s.ext.delayDisk, newDelayPacker(size)
 	var c Cursor
 	var fields [][]byte
 	var note []byte

@@ -191,7 +191,7 @@ func (s *Stream) removeDelayed(id ID) bool {
 // EachDelayed calls visit for the delayed entries from an id on, in the order in which they are
 // due, until visit returns false.
 func (s *Stream) EachDelayed(from ID, visit func(id ID, fields [][]byte) bool) {
-	s.eachDelayedEntry(from, func(id ID, fields [][]byte, _ []byte) bool { return visit(id, fields) })
+	new(DelayedWalk).Each(s, from, visit)
 }
 
 // each visits the entries from an id on, in order. It changes nothing, so it may be used with an

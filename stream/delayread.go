@@ -12,7 +12,7 @@ import (
 const (
 	wantedMS     = 1000 // of entries that are taken
 	wantedBytes  = 2 << 20
-	wantedListed = 64 // entries of a list
+	wantedListed = 256 // entries of a list
 )
 
 // diskEntry is the position of a delayed entry in a bundle.
@@ -81,8 +81,8 @@ func (l *delayDisk) walk(from ID) (w delayWalk) {
 	return w
 }
 
-// nextUpTo returns the next entry, unless its id is above last.
-func (w *delayWalk) nextUpTo(last ID) (e diskEntry, ok bool) {
+// peek returns the next entry, unless its id is above last. opened.next passes it.
+func (w *delayWalk) peek(last ID) (e diskEntry, ok bool) {
 	if b := w.unopened; b != nil && (len(w.opened) == 0 || b.first.Less(w.opened[0].id)) {
 		w.opened.open(b, w.from)
 		w.unopened = w.l.after(b.first)
@@ -90,7 +90,7 @@ func (w *delayWalk) nextUpTo(last ID) (e diskEntry, ok bool) {
 	if len(w.opened) == 0 || last.Less(w.opened[0].id) {
 		return e, false
 	}
-	return w.opened.next(), true
+	return w.opened[0], true
 }
 
 // read appends the fields of an entry to dst, and returns its note. The results are valid until the
@@ -120,10 +120,11 @@ func (l *delayDisk) want(first, last ID, count int) {
 	listed := map[*listedBlock]bool{}
 	w := l.walk(first)
 	for size := int64(0); count > 0 && size < wantedBytes; count-- {
-		e, more := w.nextUpTo(last)
+		e, more := w.peek(last)
 		if !more {
 			break
 		}
+		w.opened.next()
 		size += e.bytes
 		d := src.WantDirectory(e.b.name)
 		if d == nil {
@@ -154,8 +155,7 @@ func (s *Stream) takeFromDisk() (e DelayedEntry) {
 	if q.cursor == nil {
 		q.cursor = &Cursor{}
 	}
-	e.Fields, e.Note = l.read(diskEntry{b.row(b.from), b, b.from}, q.cursor, q.views[:0])
-	q.views = e.Fields[:0]
+	e.Fields, e.Note = l.read(diskEntry{b.row(b.from), b, b.from}, q.cursor, nil) // q.views would keep the block
 	*q.cursor = Cursor{text: q.cursor.text} // or it would keep the block in memory
 	s.removeDelayedRow(b, b.from)
 	e.Terms = s.takeDelayedTerms(e.ID)
@@ -163,19 +163,23 @@ func (s *Stream) takeFromDisk() (e DelayedEntry) {
 }
 
 // eachDelayed visits the delayed entries in memory and on disk, from an id on and in order. It
-// changes nothing, so it may be used with an image.
-func (s *Stream) eachDelayed(from ID, inPage func(*delayPage, delayPos) bool, onDisk func(diskEntry) bool) {
+// changes nothing, so it may be used with an image. w is new, or has stopped at that id.
+func (s *Stream) eachDelayed(w *delayWalk, from ID, inPage func(*delayPage, delayPos) bool, onDisk func(diskEntry) bool) {
 	if s.NumDelayed() == 0 {
 		return
 	}
-	w, more := s.ext.delayDisk.walk(from), true
+	if w.l == nil {
+		*w = s.ext.delayDisk.walk(from)
+	}
+	more := true
 	upTo := func(last ID) bool {
 		for more {
-			e, ok := w.nextUpTo(last)
+			e, ok := w.peek(last)
 			if !ok {
 				break
 			}
 			more = onDisk(e)
+			w.opened.next() // not after an aborted read
 		}
 		return more
 	}
@@ -188,8 +192,17 @@ func (s *Stream) eachDelayed(from ID, inPage func(*delayPage, delayPos) bool, on
 	upTo(MaxID)
 }
 
+// DelayedWalk keeps the place in the bundles between the parts of a long list. It is for one stream,
+// which does not change meanwhile. The zero value begins anywhere.
+type DelayedWalk struct{ walk delayWalk }
+
+// Each is s.EachDelayed. from follows the last entry that an earlier call has visited.
+func (w *DelayedWalk) Each(s *Stream, from ID, visit func(id ID, fields [][]byte) bool) {
+	s.eachDelayedEntry(&w.walk, from, func(id ID, fields [][]byte, _ []byte) bool { return visit(id, fields) })
+}
+
 // eachDelayedEntry is EachDelayed with the notes.
-func (s *Stream) eachDelayedEntry(from ID, visit func(id ID, fields [][]byte, note []byte) bool) {
+func (s *Stream) eachDelayedEntry(w *delayWalk, from ID, visit func(id ID, fields [][]byte, note []byte) bool) {
 	var fields [][]byte
 	var note []byte
 	var c Cursor
@@ -197,7 +210,7 @@ func (s *Stream) eachDelayedEntry(from ID, visit func(id ID, fields [][]byte, no
 		fields, note = appendTexts(fields[:0], p.texts(at))
 		return visit(at.id, fields, note)
 	}
-	s.eachDelayed(from, inPage, func(e diskEntry) bool {
+	s.eachDelayed(w, from, inPage, func(e diskEntry) bool {
 		l := s.ext.delayDisk
 		defer l.want(e.id, MaxID, wantedListed)
 		fields, note = l.read(e, &c, fields[:0])
@@ -209,7 +222,7 @@ func (s *Stream) eachDelayedEntry(from ID, visit func(id ID, fields [][]byte, no
 func (s *Stream) DelayedIDs(from ID) iter.Seq[ID] {
 	return func(yield func(ID) bool) {
 		inPage := func(_ *delayPage, at delayPos) bool { return yield(at.id) }
-		s.eachDelayed(from, inPage, func(e diskEntry) bool { return yield(e.id) })
+		s.eachDelayed(&delayWalk{}, from, inPage, func(e diskEntry) bool { return yield(e.id) })
 	}
 }
 
@@ -234,7 +247,7 @@ func (s *Stream) withDelayedInMemory() *extension {
 	if x.delayDisk != nil {
 		x.delayDisk = nil
 		x.delayed = delayQueue{promised: x.delayed.promised}
-		s.eachDelayedEntry(MinID, func(id ID, fields [][]byte, note []byte) bool {
+		s.eachDelayedEntry(&delayWalk{}, MinID, func(id ID, fields [][]byte, note []byte) bool {
 			x.delayed.add(id, fields, note)
 			return true
 		})

@@ -66,7 +66,7 @@ func (e *encoder) allDelayed(s *Stream) {
 	var fields [][]byte
 	var note, texts []byte
 	inPage := func(p *delayPage, at delayPos) bool { return put(at.id, p.texts(at)) }
-	s.eachDelayed(MinID, inPage, func(d diskEntry) bool {
+	s.eachDelayed(&delayWalk{}, MinID, inPage, func(d diskEntry) bool {
 		l := s.ext.delayDisk
 		defer l.want(d.id, MaxID, MostBundleEntries)
 		fields, note = l.read(d, &c, fields[:0])

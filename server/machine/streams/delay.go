@@ -232,6 +232,7 @@ func queryXDelayed(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.R
 	if rest.Append(w, w.Room()) {
 		later := rest // a copy, so that short replies need nothing from the heap
 		later.s = o.Stream.Freeze()
+		later.walk = stream.DelayedWalk{}
 		w.PutOff(&later)
 	}
 	return 0
@@ -251,6 +252,7 @@ func countDelayed(s *stream.Stream, from stream.ID, limit int64) (n int64) {
 // delayedRest is the part of a list of delayed entries that is not written yet.
 type delayedRest struct {
 	s        *stream.Stream // an image, if the rest is written later
+	walk     stream.DelayedWalk
 	from     stream.ID
 	left     int64
 	cutBytes int64
@@ -262,7 +264,7 @@ func (r *delayedRest) Append(w *resp.Writer, limit int) (more bool) {
 	if r.left == 0 || limit <= 0 {
 		return r.left > 0
 	}
-	r.s.EachDelayed(r.from, func(id stream.ID, fields [][]byte) bool {
+	r.walk.Each(r.s, r.from, func(id stream.ID, fields [][]byte) bool {
 		r.from, _ = id.Next() // the read of the next entry may be aborted
 		r.left--
 		appendCut(w, id, fields, r.cutBytes, 1)
