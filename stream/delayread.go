@@ -156,7 +156,7 @@ func (s *Stream) takeFromDisk() (e DelayedEntry) {
 		q.cursor = &Cursor{}
 	}
 	e.Fields, e.Note = l.read(diskEntry{b.row(b.from), b, b.from}, q.cursor, nil) // q.views would keep the block
-	*q.cursor = Cursor{text: q.cursor.text} // or it would keep the block in memory
+	*q.cursor = Cursor{text: q.cursor.text}                                       // or it would keep the block in memory
 	s.removeDelayedRow(b, b.from)
 	e.Terms = s.takeDelayedTerms(e.ID)
 	return e
