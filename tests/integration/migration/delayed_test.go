@@ -42,7 +42,9 @@ func loseBundles(p *kit.Process) {
 func TestImportOfDelayed(t *testing.T) {
 	t.Parallel()
 	from := startWithDelayed(t)
-	from.Client().WantText("bytes-disk-delayed", "XCFGGET q")
+	if config := from.Client().Do("XCFGGET", "q").String(); !strings.Contains(config, "bytes-disk-delayed") {
+		t.Errorf("XCFGGET lacks the size on disk: %s", config)
+	}
 	file := fetchRDB(from, "--rdb")
 	for _, source := range [][]string{{file}, {from.Addr, "--scan"}} {
 		to := kit.StartTCP(t, kit.Binary)
