@@ -182,7 +182,8 @@ func TestLargeRequestsCountOnce(t *testing.T) {
 	started := time.Now()
 	clock := func() time.Time { return started.Add(time.Duration(uptime.Load())) }
 	pass := func(d time.Duration) { uptime.Add(int64(d)) }
-	r := newRigOf(t, rigOptions{loops: 1, clock: clock}, "dir", t.TempDir()) // a log in memory would outgrow the limit
+	// A log in memory would outgrow the limit, and so would the buffers for a slow disk without a sync.
+	r := newRigOf(t, rigOptions{loops: 1, clock: clock}, "dir", t.TempDir(), "appendfsync", "always")
 	x, c := r.client(), r.client()
 	text := largeText(5)
 	r.memory.Store(1 << 20)
