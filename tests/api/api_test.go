@@ -16,7 +16,7 @@ import (
 const (
 	module  = "github.com/streamd/streamd/"
 	root    = "../.."
-	release = "3a86288" // 0.6.0
+	release = "9d74bd1" // 0.7.0
 )
 
 var (
