@@ -10,8 +10,8 @@ import (
 // codec, Apply, `streamd inspect` and docs/internals/format/ops.md take all that they know about
 // the kind from it.
 //
-// A new option of a command needs version 7, and a new kind has Since: 7.
-// docs/internals/format/README.md says how to extend that version.
+// A new option of a command needs version 8, and a new kind has Since: 8.
+// docs/internals/format/README.md says how to begin that version.
 //
 // The fields and flags below are frozen, because released programs write and read them. A program
 // that does not know an option must not carry the op out as if the option were not there. So each

@@ -16,7 +16,7 @@ type Release struct {
 // Releases lists all releases, the oldest first.
 var Releases = []Release{
 	{"0.1.0", "cc0ad0a", 1}, {"0.2.0", "bdf01ab", 2}, {"0.3.0", "ce1a7dc", 3}, {"0.4.0", "07099dc", 4},
-	{"0.5.0", "7260954", 5}, {"0.6.0", "3a86288", 6},
+	{"0.5.0", "7260954", 5}, {"0.6.0", "3a86288", 6}, {"0.7.0", "9d74bd1", 7},
 }
 
 // LastRelease returns the newest release. Today's feature level is the same, or one higher.

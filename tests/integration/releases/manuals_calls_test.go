@@ -118,15 +118,17 @@ func (c *calls) queues() {
 	c.each(`apply`, "CALL")
 }
 
-// readme runs the README's example. TestTutorial and TestProductionChecklist have the other pages
-// with fenced blocks.
+// readme runs the README's examples for a server that stays up. TestReadmeCrash, TestTutorial and
+// TestProductionChecklist have the other fenced blocks.
 func (c *calls) readme() {
 	for _, r := range suite.Releases {
-		_, rest, found := strings.Cut(kit.RunTool(c.t, "", "git", "show", r.Commit+":README.md"), "```sh\n")
-		if found {
+		page := kit.RunTool(c.t, "", "git", "show", r.Commit+":README.md")
+		for _, rest := range strings.Split(page, "```sh\n")[1:] {
 			script, _, _ := strings.Cut(rest, "```")
-			c.talksTo(kit.StartTCP(c.t, kit.PlainBinary))
-			c.run(script)
+			if !strings.Contains(script, "kill -9") {
+				c.talksTo(kit.StartTCP(c.t, kit.PlainBinary))
+				c.run(script)
+			}
 		}
 	}
 }
@@ -173,7 +175,8 @@ func (c *calls) backups() {
 	c.each(`(verify|restore) .*--identity`, "rm -rf var/lib/*; CALL")
 	c.words = plain
 
-	c.each(`backup (list|verify)`, "CALL")
+	c.means("settle TARGET", "settle "+target)
+	c.each(`backup (list|verify|settle)`, "CALL")
 	for _, line := range c.take(`restore .* --to `) {
 		c.run("redis-cli DEL orders")
 		kit.Uploaded(c.t, target)

@@ -26,21 +26,24 @@ XIMPORT NOTE forgotten{t} text
 XIMPORT FORGET forgotten{t}
 `
 
-// playOnDisk plays diskOps, loads a function, and leaves a stream with a group in bundles. The
-// servers are all that can lead the shard of the tag.
+// playOnDisk plays diskOps, loads a function, and leaves a stream with a group and delayed entries
+// in bundles. The servers are all that can lead the shard of the tag.
 func playOnDisk(c *kit.Client, tag string, servers ...*kit.Process) {
 	c.T.Helper()
 	c.Play(diskOps, tag)
 	c.Want(`"kept"`, "FUNCTION", "LOAD", "REPLACE", "#!lua name=kept\nredis.register_function('one', function() return 1 end)")
-	for _, p := range servers {
-		p.Client().Want("+OK", "DEBUG", "BUNDLES", "TINY")
-	}
+	setBundles("TINY", servers)
 	for range 20 {
-		c.Play("XADD cold{t} * f v", tag)
+		c.Play("XADD cold{t} * f v\nXADD cold{t} AT 4102444800000 * f later", tag)
 	}
+	c.Want(":1", "XDEL", "cold"+tag, "4102444800000-1099511627777")
 	c.Play("XGROUP CREATE cold{t} g 0\nXREADGROUP GROUP g a COUNT 5 STREAMS cold{t} >\nXTRIM cold{t} MAXLEN 18", tag)
+	setBundles("NORMAL", servers)
+}
+
+func setBundles(size string, servers []*kit.Process) {
 	for _, p := range servers {
-		p.Client().Want("+OK", "DEBUG", "BUNDLES", "NORMAL")
+		p.Client().Want("+OK", "DEBUG", "BUNDLES", size)
 	}
 }
 

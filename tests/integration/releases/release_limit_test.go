@@ -1,6 +1,11 @@
 package releases
 
-import "github.com/streamd/streamd/tests/integration/internal/kit"
+import (
+	"strings"
+
+	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/tests/integration/internal/kit"
+)
 
 // keepOps has the options that came with 0.6.0.
 const keepOps = `
@@ -18,6 +23,25 @@ XGROUP CREATE passed{t} g 0 FILTER .other
 XREADGROUP GROUP g a STREAMS passed{t} >
 RPUSH signed{t} +1
 SORT signed{t} STORE sorted-signed{t}
+`
+
+// sparedOps leave groups of version 6, in which nothing falls due: a backlog in its grace period,
+// and a dead letter that the KEEP of its queue's policy spares.
+const sparedOps = `
+XADD grace{t} * f v
+XADD grace{t} * f v
+XCFGSET grace{t} KEEP 36500d
+XGROUP CREATE grace{t} g 0 FILTER .other
+XREADGROUP GROUP g a STREAMS grace{t} >
+XPOLICY SET spared MATCH spared* KEEP 0
+XGROUP CREATE spared{t} g 0 MKSTREAM DLQ spared-dead{t}
+XGROUP CREATE spared-dead{t} g 0 MKSTREAM
+XADD spared{t} 1-1 f v
+XREADGROUP GROUP g a STREAMS spared{t} >
+XNACK spared{t} g FATAL IDS 1 1-1
+XREADGROUP GROUP g a NOACK STREAMS spared-dead{t} >
+RPUSH plus{t} +1
+SORT plus{t} STORE sorted-plus{t}
 `
 
 // A delayed entry's token has its own time, which takes a stream of version 6. It would expire when
@@ -42,11 +66,17 @@ XADD tight{t} 1-1 f v
 XREADGROUP GROUP g a STREAMS tight{t} >
 `
 
-// playAtLimit causes the ops of version 6 that no command asks for: timed work sheds spare data and
-// expires a token, and an op lacks the room for a dead letter. Other streams lose their spare data
-// too. The servers are all that can lead the shard of the tag.
+// playAtLimit causes the ops that no command asks for: timed work sheds spare data, expires a token
+// and withholds a due entry on disk, and an op lacks the room for a dead letter. Other streams lose
+// their spare data too. The servers are all that can lead the shard of the tag.
 func playAtLimit(c *kit.Client, tag string, servers ...*kit.Process) {
 	c.T.Helper()
+	setBundles("TINY", servers)
+	c.Play("XADD withheld{t} DELAY 2s * f v\nXADD withheld{t} * f v", tag)
+	setBundles("NORMAL", servers)
+	c.Play("XADD withheld{t} * f "+strings.Repeat("v", machine.MinBundleBytes), tag)
+	// An op that withholds is logged only if it has other work, such as this consumer's end.
+	c.Play("XGROUP CREATE withheld{t} g $ CONSUMERTTL 2s\nXGROUP CREATECONSUMER withheld{t} g a", tag)
 	c.Play(spareOps, tag)
 	for range 200 { // a history sheds only full chunks
 		c.Play("XADD spare{t} * f v\nXGROUP SETID spare{t} g 0\nXREADGROUP GROUP g a NOACK STREAMS spare{t} >", tag)
@@ -61,5 +91,6 @@ func playAtLimit(c *kit.Client, tag string, servers ...*kit.Process) {
 	for _, p := range servers {
 		p.Client().Want("+OK", "CONFIG", "SET", "maxmemory", "0")
 	}
+	servers[0].Eventually(":3", "XLEN", "withheld"+tag)
 	c.Want(":0", "EXISTS", "tight-dead"+tag)
 }

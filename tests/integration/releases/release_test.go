@@ -164,6 +164,12 @@ func goesOn(p *kit.Process, tag string) {
 	c.Want(":1", "XACK", "s"+tag, "late", "99-1")
 	c.Want(`"v"`, "GET", "volatile"+tag)
 	c.Want(":-41", "INCR", "n"+tag)
+	if n, _ := c.Do("EXISTS", "grace"+tag, "cold"+tag).Int(); n == 2 { // since 0.7.0
+		c.Want(`*2[*2["4102444800000-1099511627776", *2["f", "later"]], *2["4102444800000-1099511627778", *2["f", "later"]]]`,
+			"XDELAYED", "cold"+tag, "COUNT", "2")
+		c.Want(":2", "XLEN", "grace"+tag)
+		c.Want(":1", "XLEN", "spared-dead"+tag)
+	}
 }
 
 func TestAdoptionOfReleaseData(t *testing.T) {

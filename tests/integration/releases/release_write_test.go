@@ -274,6 +274,10 @@ CONFIG SET stream-node-max-entries 50
 CONFIG SET stream-node-max-entries 100
 `
 
+// ballast makes a snapshot larger than the log. Otherwise the server would write one to free unused
+// bundles, and the log would lose its ops.
+const ballast = "SETRANGE ballast 1000000 x"
+
 // opNames are patterns for the kinds of ops as shown by inspect.
 var opNames = []string{
 	"XADD", "XTRIM", "XDEL", "XDELEX", "XSETID", "XACK", "XACKDEL", "XNACK", "XREADGROUP", "XCLAIM", "XAUTOCLAIM",
@@ -292,6 +296,7 @@ var opNames = []string{
 	"FUNCTION", "XCORRECT", "XIMPORT NOTE", "bundle", "rewrite",
 	"XDELIVERY",
 	"due .* SHED-FINISHED", "due .* SHED-HISTORY",
+	"bundle .*DELAYED", "rewrite .*DELAYED", "due .* WITHHELD",
 }
 
 // TestWriteReleaseData makes the data of a release, which TestReleaseData will always have to open.
@@ -321,7 +326,8 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digests stri
 	c := p.Client()
 	playAll := func(last bool) {
 		c.Play(databaseOps, "")
-		if last { // it takes seconds, and a server that runs for long frees bundles with a snapshot
+		c.Play(ballast, "")
+		if last { // it takes seconds
 			playAtLimit(c, "", p)
 		}
 		c.Play(policyOps, "")
@@ -334,6 +340,7 @@ func writeServer(t *testing.T, file, policy string, snapshot bool) (digests stri
 		playOnDisk(c, "", p)
 		c.Play(workerOps, "")
 		playReceipts(c, "")
+		c.Play(sparedOps, "")
 		c.Play(keepOps+dropTokens, "")
 	}
 	playAll(!snapshot)
@@ -419,6 +426,7 @@ func writeCluster(t *testing.T, to string) (digests string) {
 		playTimes(client, tag)
 		client.Play(workerOps, tag)
 		playReceipts(client, tag)
+		client.Play(sparedOps, tag)
 		client.Play(keepOps+dropTokens, tag)
 	}
 	kit.Uploaded(t, target)
@@ -451,6 +459,7 @@ func writeCluster(t *testing.T, to string) (digests string) {
 		client.Play(correctedOps, tag+"later")
 		client.Play(workerOps, tag+"later")
 		playReceipts(client, tag+"later")
+		client.Play(sparedOps, tag+"later")
 		client.Play(keepOps+dropTokens, tag+"later")
 	}
 	c.SameAll()

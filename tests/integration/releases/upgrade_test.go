@@ -69,6 +69,12 @@ XCFGSET brief{t} KEEP 3s IDMP-DURATION 3
 XADD brief{t} * f v
 XADD brief{t} IDMP p k DELAY 2s * f v
 XREADGROUP GROUP g a NOACK STREAMS brief{t} >`,
+	7: `
+XADD backlog{t} * f v
+XADD backlog{t} * f v
+XCFGSET backlog{t} KEEP 3s
+XGROUP CREATE backlog{t} g 0 FILTER .other
+XREADGROUP GROUP g a STREAMS backlog{t} >`,
 }
 
 // TestEveryReleaseIsUpgraded: a release whose data is kept is also among those that are upgraded.
