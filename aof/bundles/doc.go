@@ -13,5 +13,5 @@
 // neighbouring blocks, one for each bundle being repaired, and, once there is a bundle, one that
 // checks all files in the course of a week and one that tries damaged ones again.
 //
-// This package is no API: several folders of streamd share it, and any release may change it.
+// This package is not meant for use by other programs.
 package bundles

@@ -11,5 +11,5 @@
 //
 // A target is plain or encrypted from its first backup on: see WithRecipients and WithIdentities.
 //
-// This package is no API: several folders of streamd share it, and any release may change it.
+// This package is not meant for use by other programs.
 package backup

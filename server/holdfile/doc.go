@@ -1,5 +1,5 @@
 // Package holdfile keeps the keys on hold (machine.Hold) in the data directory, so that the next
 // start knows them. docs/internals/format/holds.md describes the file.
 //
-// This package is no API: several folders of streamd share it, and any release may change it.
+// This package is not meant for use by other programs.
 package holdfile

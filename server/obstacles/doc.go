@@ -1,5 +1,5 @@
 // Package obstacles finds the parts of a state that would not work if its slots were divided among
 // several shards.
 //
-// This package is no API: several folders of streamd share it, and any release may change it.
+// This package is not meant for use by other programs.
 package obstacles

@@ -85,7 +85,7 @@ func TestBreaksAreFound(t *testing.T) {
 func writeModule(t *testing.T, declarations map[string]string) string {
 	files := fstest.MapFS{"go.mod": {Data: []byte("module " + strings.TrimSuffix(module, "/") + "\ngo 1.26\n")}}
 	for pkg, text := range declarations {
-		files[pkg+"/all.go"] = &fstest.MapFile{Data: []byte("package " + pkg + "\n" + text)}
+		files[pkg+"/all.go"] = &fstest.MapFile{Data: []byte("package " + filepath.Base(pkg) + "\n" + text)}
 	}
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, files); err != nil {

@@ -1,3 +1,3 @@
 // Package executortest builds executors for tests, with defaults for all that a test does not care
-// about. It is no API.
+// about. It is not meant for use by other programs.
 package executortest

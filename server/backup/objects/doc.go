@@ -4,5 +4,5 @@
 // A name is a relative path with slashes, and does not end in ".tmp". Errors name the object, and
 // never contain credentials.
 //
-// This package is no API: several folders of streamd share it, and any release may change it.
+// This package is not meant for use by other programs.
 package objects

@@ -10,5 +10,5 @@
 // One goroutine runs the rounds, with a few workers for the shards. One more uploads bases, one
 // checks the target for losses, and one lets old objects expire.
 //
-// This package is no API: several folders of streamd share it, and any release may change it.
+// This package is not meant for use by other programs.
 package uploader

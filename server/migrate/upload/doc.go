@@ -3,5 +3,5 @@
 // part renews that key's time to live, so a broken upload leaves nothing behind. Stream does the
 // same for a Redis, which lacks JOIN.
 //
-// The package is no API: it may change in any release.
+// This package is not meant for use by other programs.
 package upload
