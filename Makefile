@@ -18,7 +18,7 @@ clients: ## bin/clients: the wheel for Python and the tarball for Node; needs pi
 	packaging/clients
 
 test: ## the full run, with the race detector on what has goroutines
-	tests/full
+	tests/recap tests/full
 
 # SOURCES is a folder with checkouts of redis, redis-py and ioredis; SUITES names those to run, all without it.
 # TIER=quick limits the suite last-release to the quick tests of that release.
