@@ -3,6 +3,8 @@ package loop
 import (
 	"runtime"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // RefusalPause is the shortest pause after which input may be an answer to a refusal.
@@ -30,7 +32,7 @@ func (l *Loop) WatchRests(gone func()) int {
 // AwaitReports lets the goroutines of a portable poller report n sockets, as epoll does at once. It
 // gives up after a second, because the loop may have taken some reports already.
 func (l *Loop) AwaitReports(n int) {
-	p, ok := l.poller.(*portable)
+	p, ok := l.poller.(sizedSockets).poller.(*portable)
 	if !ok {
 		return
 	}
@@ -43,6 +45,31 @@ func (l *Loop) AwaitReports(n int) {
 			return
 		}
 	}
+}
+
+// SendBufferBytes is the SO_SNDBUF of the tests' unix sockets, which Linux doubles. The default of a
+// machine may be a few KiB or many MiB. Tests need 64 KiB to fit into a socket, and 1 MiB not to.
+const SendBufferBytes = 104 << 10
+
+// sizeSocket applies SendBufferBytes to a unix socket, and leaves other sockets alone.
+func sizeSocket(fd int) error {
+	local, err := unix.Getsockname(fd)
+	if _, ok := local.(*unix.SockaddrUnix); !ok {
+		return err
+	}
+	return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, SendBufferBytes)
+}
+
+// SizeSockets makes a loop that has not started apply SendBufferBytes to its unix sockets.
+func (l *Loop) SizeSockets() { l.poller = sizedSockets{l.poller} }
+
+type sizedSockets struct{ poller }
+
+func (s sizedSockets) add(fd int, events uint32) error {
+	if err := sizeSocket(fd); err != nil {
+		return err
+	}
+	return s.poller.add(fd, events)
 }
 
 // DivertAlarms makes a loop that has not started call set instead of setting its alarm.

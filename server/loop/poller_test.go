@@ -52,7 +52,7 @@ func socketPair(t *testing.T) (a, b int) {
 		t.Fatal(err)
 	}
 	for _, fd := range fds {
-		if err := unix.SetNonblock(fd, true); err != nil {
+		if err := errors.Join(unix.SetNonblock(fd, true), sizeSocket(fd)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -89,6 +89,7 @@ func newRigOf(t *testing.T, o rigOptions, pairs ...string) *rig {
 		if o.prepare != nil {
 			o.prepare(l)
 		}
+		l.SizeSockets()
 		all = append(all, l)
 	}
 	listener, err := loop.Listen(all, []string{"127.0.0.1:0"}, r.sock, 0, logger)
@@ -166,6 +167,7 @@ func (r *rig) client() *client {
 	}
 	r.t.Cleanup(func() { c.Close() })
 	conn := &patientConn{UnixConn: c.(*net.UnixConn), wait: patience}
+	_ = conn.SetWriteBuffer(loop.SendBufferBytes) // the server may have closed the connection already
 	return &client{r.t, conn, resp.NewReader(conn), bufio.NewWriter(conn)}
 }
 
