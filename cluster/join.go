@@ -87,6 +87,7 @@ type herald struct {
 	at   time.Time
 }
 
+// say takes a text that completes "the node waits for". A reason may follow after a colon.
 func (h *herald) say(text string) {
 	if text != h.last {
 		h.node.options.Waiting(h.node.identity.NodeID, text)
@@ -133,9 +134,9 @@ func (n *Node) discover() error {
 			n.identity.ClusterID, n.identity.Shards = identity.ClusterID, identity.Shards // the id is being read
 			return n.net.SetCluster(identity.ClusterID)
 		case len(missing) > 0:
-			h.say(strings.Join(missing, "; "))
+			h.say("the other nodes: " + strings.Join(missing, "; "))
 		case len(seeds) > 0:
-			h.say("none of " + strings.Join(seeds, ", ") + " belongs to a cluster yet")
+			h.say("a cluster to begin at " + strings.Join(seeds, " or "))
 		default:
 			h.say("an invitation: the data directory is empty, and nothing was said of how to begin (bootstrap, join or peers)")
 		}
@@ -254,7 +255,7 @@ func (n *Node) beAdmitted() error {
 			cancel()
 			switch {
 			case err != nil:
-				h.say(err.Error())
+				h.say("the cluster to admit it: " + err.Error())
 				continue
 			case answer.Removed:
 				return &RemovedError{n.identity.NodeID}

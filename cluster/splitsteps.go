@@ -87,12 +87,17 @@ func (d *splitDriver) step(state *metaState, sp *metaSplit) (waits string) {
 	if waits = d.prepare(state, sp); waits != "" {
 		return waits
 	}
+	return d.tryCut(state, sp, term)
+}
+
+// tryCut makes one attempt to cut. After a failure it returns what the split waits for.
+func (d *splitDriver) tryCut(state *metaState, sp *metaSplit, term uint64) (waits string) {
 	if err := d.cut(state, sp, term); err != nil {
-		d.waitFor(err.Error())
-		n.pause(n.options.Timing.Election) // clients are served between attempts
-		return err.Error()
+		waits = "another attempt: " + err.Error()
+		d.waitFor(waits)
+		d.node.pause(d.node.options.Timing.Election) // clients are served between attempts
 	}
-	return ""
+	return waits
 }
 
 // prepare does the work that needs no pause of the parent. The parent's leader first wins the
