@@ -5,8 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/cluster"
 )
 
 var (
@@ -15,6 +19,8 @@ var (
 	docFence   = regexp.MustCompile("(?ms)^```.*?^```")
 	docPunct   = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 	docNamed   = regexp.MustCompile(`docs/[a-z0-9/-]+\.md\b`)
+	docSource  = regexp.MustCompile("`(\\w[\\w/-]*\\.go)`")
+	docLevel   = regexp.MustCompile(`(?m)^ +level +(\d+)$`)
 )
 
 // TestDocLinks: all links of the documentation lead somewhere, and all pages that are named in the
@@ -28,6 +34,39 @@ func TestDocLinks(t *testing.T) {
 		}
 		if filepath.Ext(path) == ".md" {
 			checkLinks(t, path, text)
+		}
+	})
+}
+
+// TestDocSources: each Go file that a page names exists. A page may leave out leading folders.
+func TestDocSources(t *testing.T) {
+	var files []string
+	pages := map[string]string{}
+	eachFile(t, func(path, text string) {
+		files = append(files, filepath.ToSlash(path))
+		if filepath.Ext(path) == ".md" {
+			pages[path] = text
+		}
+	})
+	for path, text := range pages {
+		for _, m := range docSource.FindAllStringSubmatch(text, -1) {
+			if !slices.ContainsFunc(files, func(file string) bool { return strings.HasSuffix(file, "/"+m[1]) }) {
+				t.Errorf("%s names %s, which is not there", path, m[1])
+			}
+		}
+	}
+}
+
+// TestDocLevels: the samples of `cluster status` show today's feature level.
+func TestDocLevels(t *testing.T) {
+	eachFile(t, func(path, text string) {
+		if filepath.Ext(path) != ".md" {
+			return
+		}
+		for _, m := range docLevel.FindAllStringSubmatch(text, -1) {
+			if m[1] != strconv.Itoa(cluster.FeatureLevel) {
+				t.Errorf("%s shows level %s, want %d", path, m[1], cluster.FeatureLevel)
+			}
 		}
 	})
 }
