@@ -21,5 +21,6 @@ EXPOSE 6379
 # Inside a container the loopback interface is the container's own: listen on all, and set a password or a network policy. As variables, these are
 # known to `streamd ping` too.
 ENV STREAMD_BIND="* -::*" STREAMD_DIR=/data
+# Containers without a server, such as workers, must turn this check off: see docs/install.md.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=5m CMD ["/streamd", "ping"]
 ENTRYPOINT ["/streamd"]

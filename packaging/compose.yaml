@@ -7,6 +7,8 @@
 # The single server has port 6379. The cluster is one Redis server at each of the ports 7101 to 7103,
 # and at cluster:6380 inside its network. Ports 7001 to 7003 lead to the nodes themselves.
 # /metrics and /readyz are at 9121, or 9001 to 9003, of this machine alone.
+#
+# If you add a worker or a tool with this image, give its service "healthcheck: {disable: true}".
 name: streamd
 
 x-server: &server
