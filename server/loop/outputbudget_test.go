@@ -3,7 +3,6 @@ package loop_test
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -28,14 +27,21 @@ func (c *client) addEntries(key string, n, size int) {
 	}
 }
 
+// unsentBytes returns the output in a line of CLIENT LIST. It is in obl if short, else in omem.
+func unsentBytes(line string) int { return biggest(line, " obl=") + biggest(line, " omem=") }
+
 // awaitOutput waits until the first client has unsent output, and returns its size.
 func (c *client) awaitOutput() (bytes int) {
-	field := regexp.MustCompile(` omem=(\d+)`)
+	c.t.Helper()
 	for deadline := time.Now().Add(patience); bytes == 0; {
 		if time.Now().After(deadline) {
 			c.t.Fatal("no output waits")
 		}
-		bytes, _ = strconv.Atoi(field.FindStringSubmatch(c.do("CLIENT LIST ID 1"))[1])
+		line := c.do("CLIENT LIST ID 1")
+		if !strings.Contains(line, "id=1 ") {
+			c.t.Fatalf("the first client is not listed: %s", line)
+		}
+		bytes = unsentBytes(line)
 	}
 	return bytes
 }
