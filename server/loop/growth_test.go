@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
@@ -182,15 +183,18 @@ func TestLargeRequestsCountOnce(t *testing.T) {
 	started := time.Now()
 	clock := func() time.Time { return started.Add(time.Duration(uptime.Load())) }
 	pass := func(d time.Duration) { uptime.Add(int64(d)) }
-	// A log in memory would outgrow the limit, and so would the buffers for a slow disk without a sync.
-	r := newRigOf(t, rigOptions{loops: 1, clock: clock}, "dir", t.TempDir(), "appendfsync", "always")
+	// A log in memory would outgrow the limit. A rewrite may leave an empty segment, after which the
+	// next value is copied into a frame that the shard keeps.
+	r := newRigOf(t, rigOptions{loops: 1, clock: clock}, "dir", t.TempDir(), "auto-aof-rewrite-percentage", "0")
 	x, c := r.client(), r.client()
 	text := largeText(5)
 	r.memory.Store(1 << 20)
 	pass(time.Second)
 	x.until(full, "SET", "other", "v")
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	r.memory.Store(int64(heap()*5/4) + 32<<20)
+	// The limit is for the whole process, whose size depends on the cores and on earlier tests. It
+	// leaves room for the server's headroom of 32 MiB and for three values.
+	r.memory.Store(processBytes()*5/4 + 32<<20 + 3*int64(len(text)))
 	pass(time.Second)
 	x.until("+OK", "SET", "other", "v")
 	for range 8 {
@@ -201,6 +205,30 @@ func TestLargeRequestsCountOnce(t *testing.T) {
 			if v, err := c.in.Read(); err != nil || v.Err() != nil {
 				t.Fatalf("%s: %v %v", request[0], v.Err(), err)
 			}
+			if r.reserves(1 << 20) {
+				t.Fatalf("%s still counts after its reply", request[0])
+			}
 		}
 	}
+}
+
+// processBytes returns the size of the live heap and of the runtime's own memory.
+func processBytes() int64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.Sys - m.HeapIdle)
+}
+
+// reserves reports whether a server with a memory limit has reserved at least so many bytes.
+func (r *rig) reserves(bytes int) bool {
+	r.ex.Lock()
+	defer r.ex.Unlock()
+	memory := r.ex.Memory()
+	rest := int(memory.Budget().TemporaryBytes) - bytes
+	if !memory.Reserve(rest) {
+		return true
+	}
+	memory.Release(rest)
+	return false
 }
