@@ -28,9 +28,7 @@ func TestLateWriteIsNotForwarded(t *testing.T) {
 	if v, err := d.Do("PING"); err != nil || v.String() != "+PONG" {
 		t.Fatal(v, err)
 	}
-	f.locked(func() {
-		c.send("SET", "k", "read")
-		c.taken() // the loop has read the command, and waits for the lock
+	f.stallRound(c, "SET k read", func() {
 		d.Queue("SET", "k", "unread")
 		if err := d.Flush(); err != nil {
 			t.Fatal(err)

@@ -129,9 +129,11 @@ func TestForwardingLeavesNothingBehind(t *testing.T) {
 	if n := f.node.Forwarding.Bytes.Load(); n != 0 {
 		t.Errorf("%d bytes are still counted", n)
 	}
-	if _, err := net.Dial("tcp", f.peers[0].l.Addr().String()); err != nil {
-		t.Error(err)
+	conn, err := net.Dial("tcp", f.peers[0].l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
 	}
+	_ = conn.Close() // the peer would wait for ever if it accepted this while it stops
 }
 
 // TestBlockedReaderIsNotSentAway: who waits here when the leadership leaves knows of one server: only who is told of invalidations, or

@@ -235,7 +235,7 @@ func outputOf(x *client, name string) int {
 	x.send("CLIENT", "LIST")
 	for _, line := range strings.Split(x.read(), `\n`) {
 		if strings.Contains(line, "name="+name) {
-			return biggest(line, " obl=") + biggest(line, " omem=")
+			return unsentBytes(line)
 		}
 	}
 	return -1
@@ -255,6 +255,7 @@ func TestLongReplyAtTheEnd(t *testing.T) {
 		_, _ = c.Write(resp.AppendRequest(resp.AppendRequest(nil, "XRANGE", "s", "-", "+"), "ECHO", "never"))
 		first := make([]byte, 1000)
 		_, _ = io.ReadFull(c, first)
+		r.all[0].Stop() // before the client reads on, or the reply could end first
 		go func() {
 			rest, _ := io.ReadAll(c)
 			got <- string(first) + string(rest)
@@ -310,6 +311,7 @@ func TestHeldLongReply(t *testing.T) {
 		x.send("INCR", "n")
 		<-syncs.begun
 		_, _ = c.conn.Write(resp.AppendRequest(resp.AppendRequest(nil, "XRANGE", "s", "-", "+"), "ECHO", "end"))
+		r.awaitUnsent(len(":51\r\n") + 1) // more than the reply to x
 		c.silent()
 		close(syncs.release)
 		if fail {

@@ -217,6 +217,25 @@ func (r *rig) slowSyncs() *slowSyncs {
 
 func (s *slowSyncs) hold(failure error) { s.held.Store(&failure) }
 
+// awaitUnsent waits until all connections together have at least so many bytes of unsent replies.
+func (r *rig) awaitUnsent(bytes int) {
+	r.t.Helper()
+	for deadline := time.Now().Add(patience); ; <-time.After(time.Millisecond) {
+		unsent := 0
+		r.ex.Lock()
+		for _, s := range r.node.Clients.All() {
+			unsent += s.Conn.Buffers().Output
+		}
+		r.ex.Unlock()
+		if unsent >= bytes {
+			return
+		}
+		if time.Now().After(deadline) {
+			r.t.Fatalf("%d bytes are unsent, want %d", unsent, bytes)
+		}
+	}
+}
+
 // TestHeldReplies: under `always` no reply leaves before the sync that covers it, also when syncs are left to the background;
 // when one fails, each held reply becomes INDOUBT.
 func TestHeldReplies(t *testing.T) {
@@ -238,6 +257,7 @@ func TestHeldReplies(t *testing.T) {
 			c.send("INCR", "n")
 			c.send("GET", "n")
 			other.send("ECHO", "held as well: it might have seen what is lost")
+			r.awaitUnsent(len(":51\r\n:52\r\n$2\r\n52\r\n$45\r\nheld as well: it might have seen what is lost\r\n"))
 			c.silent()
 			other.silent()
 			close(syncs.release)
@@ -291,7 +311,13 @@ func TestComingAndGoing(t *testing.T) {
 	}
 	x := r.client()
 	x.want("+OK", "CLIENT", "SETNAME", "x")
-	for range 300 {
+	connections := func() int64 {
+		r.ex.Lock()
+		defer r.ex.Unlock()
+		return r.node.Stats.ConnectionsReceived
+	}
+	deadline := time.Now().Add(patience)
+	for i := 0; i < 300 || connections() < 10 && time.Now().Before(deadline); i++ {
 		x.send("CLIENT", "KILL", "TYPE", "normal")
 		if got := x.read(); !strings.HasPrefix(got, ":") {
 			t.Fatalf("CLIENT KILL: %s", got)
@@ -303,9 +329,7 @@ func TestComingAndGoing(t *testing.T) {
 	}
 	close(stop)
 	wait.Wait()
-	r.ex.Lock()
-	defer r.ex.Unlock()
-	if n := r.node.Stats.ConnectionsReceived; n < 10 {
+	if n := connections(); n < 10 {
 		t.Errorf("only %d connections", n)
 	}
 }

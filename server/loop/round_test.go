@@ -6,8 +6,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/server/loop"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -88,6 +90,19 @@ func TestRoundIsOneFrame(t *testing.T) {
 	}
 }
 
+// stallRound calls meanwhile while the only loop has read a command of c, and waits for the lock.
+// The loop is paused first, or a tick could make it wait for the lock before it has read anything.
+func (r *rig) stallRound(c *client, command string, meanwhile func()) {
+	r.t.Helper()
+	r.all[0].Pause()
+	c.raw(requests(command))
+	r.ex.Lock()
+	defer r.ex.Unlock()
+	r.all[0].Start()
+	c.taken()
+	meanwhile()
+}
+
 // TestSyncIsShared: who comes while a round is carried out that ends with a sync is a part of it.
 func TestSyncIsShared(t *testing.T) {
 	suite.NeedLinux(t, "it asks the kernel whether the loop has read a socket")
@@ -96,11 +111,7 @@ func TestSyncIsShared(t *testing.T) {
 	a.want("+PONG", "PING")
 	b.want("+PONG", "PING")
 	before := r.log.Written()
-	r.ex.Lock()
-	a.send("SET", "a", "1")
-	a.taken() // the loop waits for the lock with it
-	b.send("SET", "b", "1")
-	r.ex.Unlock()
+	r.stallRound(a, "SET a 1", func() { b.send("SET", "b", "1") })
 	a.want("+OK")
 	b.want("+OK")
 	if n := r.log.Written() - before; n != 1 {
@@ -168,7 +179,8 @@ func TestNothingIsAheadOfTheGroup(t *testing.T) {
 // brought the data. If that client has sent more, it needs the next round.
 func TestServedClientTakesNoRound(t *testing.T) {
 	suite.NeedLinux(t, "it asks the kernel whether the loop has read a socket")
-	r := newRig(t, 1, "appendonly", "no")
+	noAlarms := func(l *loop.Loop) { l.DivertAlarms(func(time.Time) {}) } // each would take a round
+	r := newRigOf(t, rigOptions{loops: 1, prepare: noAlarms}, "appendonly", "no")
 	waiter, pusher := r.client(), r.client()
 	rounds := func() int64 {
 		r.ex.Lock()
