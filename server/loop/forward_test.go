@@ -1,6 +1,7 @@
 package loop_test
 
 import (
+	"net"
 	"strconv"
 	"strings"
 	"testing"
@@ -335,6 +336,10 @@ func TestSlowReaderHoldsUpItsOwnConnectionOnly(t *testing.T) {
 	const size = 64 << 20
 	c.send("GET", "huge")
 	q := p.want("GET huge")
+	// Otherwise the kernel could have room for the whole reply.
+	if err := q.conn.(*net.TCPConn).SetWriteBuffer(256 << 10); err != nil {
+		t.Fatal(err)
+	}
 	sent := make(chan error, 1)
 	go func() {
 		_, err := q.conn.Write([]byte("$" + strconv.Itoa(size) + "\r\n" + strings.Repeat("x", size) + "\r\n"))
@@ -380,13 +385,17 @@ func TestReplyThatBreaksOffEndsTheConnection(t *testing.T) {
 	c := f.client()
 	c.send("GET", "huge")
 	q := f.peers[0].want("GET huge")
-	q.answer(t, "$1000000\r\n"+strings.Repeat("x", 500000))
+	sent := make(chan struct{})
+	go func() { // the sockets need not have room for all of it
+		defer close(sent)
+		q.answer(t, "$1000000\r\n"+strings.Repeat("x", 500000))
+		_ = q.conn.Close()
+	}()
 	if b := make([]byte, 1000); true {
 		if _, err := c.conn.Read(b); err != nil {
 			t.Fatal(err)
 		}
 	}
-	_ = q.conn.Close()
 	for b := make([]byte, 1<<20); ; {
 		if _, err := c.conn.Read(b); err != nil {
 			if err.Error() != "EOF" {
@@ -395,6 +404,7 @@ func TestReplyThatBreaksOffEndsTheConnection(t *testing.T) {
 			break
 		}
 	}
+	<-sent
 
 	// one that was not shown yet is a read that can be repeated
 	c = f.client()

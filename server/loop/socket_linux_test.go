@@ -2,11 +2,20 @@ package loop
 
 import (
 	"net"
+	"syscall"
 	"testing"
 )
 
 func TestStalledClientTakesLittleOfTheKernel(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	// Bytes in flight come on top of the limit, and the receiver's buffer bounds them.
+	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) {
+			if err := syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 64<<10); err != nil {
+				t.Error(err)
+			}
+		})
+	}}
+	l, err := config.Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
