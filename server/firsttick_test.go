@@ -10,7 +10,7 @@ import (
 
 // TestTimedWorkNeedsNoClient: a server does its timed work although no client has ever connected.
 func TestTimedWorkNeedsNoClient(t *testing.T) {
-	dir := t.TempDir()
+	dir := suite.ShortDir(t)
 	s, ask := openToAsk(t, dir, func() time.Time { return time.UnixMilli(1000) })
 	ask("SET k v PX 10")
 	if err := s.Close(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 const testBacklog = 7
@@ -51,7 +52,7 @@ func TestBacklog(t *testing.T) {
 // TestSocketOfBusyServer: a second server leaves the socket of a first one alone, even if the first
 // accepts nothing and its queue is full.
 func TestSocketOfBusyServer(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "s")
+	path := filepath.Join(suite.ShortDir(t), "s")
 	if _, err := listenIdly(t, nil, path); err != nil {
 		t.Fatal(err)
 	}
