@@ -208,7 +208,7 @@ func (x *upstreamConn) fill() {
 		return
 	}
 	if x.r != nil && x.r.c.waiting() > stallBytes && x.r.c.mustRead() {
-		x.rearm(0)
+		x.rearm(x.events & writable) // the rest of a request may wait for room
 		return
 	}
 	if x.in == nil {
@@ -234,8 +234,8 @@ func (x *upstreamConn) fill() {
 
 // hear reads again when the client has caught up.
 func (x *upstreamConn) hear() {
-	if x.events == 0 && x.fd >= 0 {
-		x.rearm(readable | halfEnded)
+	if x.events&readable == 0 && x.fd >= 0 {
+		x.rearm(x.events | readable | halfEnded)
 	}
 }
 

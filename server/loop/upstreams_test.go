@@ -84,3 +84,33 @@ func TestIdleUpstreamsAreForOtherLoopsToo(t *testing.T) {
 		t.Error("one that is gone still waits")
 	}
 }
+
+// TestSlowClientLosesNoUpstreamEvent: an upstream whose socket is full is not read while its client
+// is behind. It goes on sending its request, and is read again when the client has caught up.
+func TestSlowClientLosesNoUpstreamEvent(t *testing.T) {
+	for name, steps := range map[string][]func(*upstreamConn){
+		"the socket fills first":     {(*upstreamConn).write, (*upstreamConn).fill},
+		"the client is behind first": {(*upstreamConn).fill, (*upstreamConn).write},
+	} {
+		eachPoller(t, func(p *pollerRig) {
+			own, _ := partedConn(p.t)
+			own.l.poller = p.p
+			r := asking(own.l)
+			x := &upstreamConn{l: own.l, r: r, fd: p.ours, connected: true, events: readable | halfEnded}
+			r.upstream = x
+			x.out = make([]byte, 1<<20)
+			r.c.out = make([]byte, 2*stallBytes)
+			for _, step := range steps {
+				step(x)
+			}
+			if x.events != writable {
+				p.t.Errorf("%s: events %#x are watched while the client is behind", name, x.events)
+			}
+			r.c.out = nil
+			r.hear()
+			if x.events != readable|halfEnded|writable {
+				p.t.Errorf("%s: events %#x are watched after the client has caught up", name, x.events)
+			}
+		})
+	}
+}
