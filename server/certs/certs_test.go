@@ -190,6 +190,8 @@ func TestOtherServersAreServers(t *testing.T) {
 
 func TestFilesThatChange(t *testing.T) {
 	k := newKit(t)
+	// The new files may have the same sizes, and a file system may keep only whole seconds.
+	k.must(os.Chtimes(k.path("server.crt"), time.Time{}, time.Now().Add(-time.Hour)))
 	s := k.open(k.options())
 	k.must(os.WriteFile(k.path("server.crt"), []byte("half a fi"), 0o600))
 	s.Complain(time.Now())
