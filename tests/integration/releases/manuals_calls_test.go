@@ -125,7 +125,7 @@ func (c *calls) readme() {
 		page := kit.RunTool(c.t, "", "git", "show", r.Commit+":README.md")
 		for _, rest := range strings.Split(page, "```sh\n")[1:] {
 			script, _, _ := strings.Cut(rest, "```")
-			if !strings.Contains(script, "kill -9") {
+			if !strings.Contains(script, " sales ") { // the stream of TestReadmeCrash
 				c.talksTo(kit.StartTCP(c.t, kit.PlainBinary))
 				c.run(script)
 			}

@@ -12,20 +12,17 @@ import (
 
 const readmePath = "../../../README.md"
 
-// readmeTerminal is the beginning of a script with lines of the README. It starts the first server.
-// Like the real `go run`, the function go is the server's parent, and is slower than the end of a
-// killed process.
+// readmeTerminal is the beginning of a script with lines of the README. serve stands for the first
+// terminal.
 const readmeTerminal = `
 redis-cli() { command redis-cli -p $STREAMD_PORT "$@"; }
-go() {
-	test "$1 $2" = "run ./cmd/streamd"
-	while kill -0 "$first" 2>/dev/null; do sleep 1; done
-	streamd "${@:3}" >>server.log 2>&1 || exit
+serve() {
+	streamd >>server.log 2>&1 &
+	server=$!
+	until streamd ping >/dev/null 2>&1; do kill -0 $server; sleep 1; done
 }
 trap 'cat server.log' EXIT
-go run ./cmd/streamd &
-first=$!
-until streamd ping >/dev/null 2>&1; do sleep 1; done
+serve
 `
 
 // TestReadmeCrash pastes the README's first example into a shell, and starts its three nodes beside
@@ -50,17 +47,20 @@ func followCrash(t *testing.T, page string) {
 	}
 	port := suite.FreePort(t, offsets[1:]...)
 	script := readmeTerminal + readmePart(t, page, "```sh\n([^`]*)```") + `
-wait $first || echo "exit code $?"
-streamd ` + readmePart(t, page, "    go run ./cmd/streamd (cluster .*)") + ` --port $NODE >>server.log 2>&1 &
+wait $server || echo "exit code $?"
+serve
+redis-cli XRANGE sales - +
+` + readmePart(t, page, "```sh\n([^`]*XACK[^`]*)```") + `
+streamd ` + readmePart(t, page, "`go run ./cmd/streamd (cluster [^`]*)`") + ` --port $NODE >>server.log 2>&1 &
 until grep -q Ctrl-C server.log; do kill -0 $!; sleep 1; done
 until streamd cluster status --addr 127.0.0.1:$NODE | grep '3, all online'; do sleep 1; done
 until command redis-cli -p $((NODE + ONE_REDIS - 7001)) EXISTS sales | grep -x 0; do sleep 1; done
-kill $!
-` + readmePart(t, page, "`(redis-cli [^`]*)` stops") + "; wait"
+kill $! $server
+wait`
 	out := paste(t, suite.ShortDir(t), script,
 		"STREAMD_PORT="+kit.FreePort(t),
 		fmt.Sprint("NODE=", port),
-		"ONE_REDIS="+readmePart(t, page, `one Redis at port (\d+)`))
+		"ONE_REDIS="+readmePart(t, page, `that serve port (\d+)`))
 
 	id := regexp.MustCompile(`\d+-0`).FindString(out)
 	for what, want := range map[string]string{
