@@ -394,10 +394,10 @@ func (c *conn) protocolError(err error) {
 // tellHTTP returns the reason to log, at most once a minute: a web page can make a browser try without end.
 func (l *Loop) tellHTTP(err error) string {
 	now := time.Now()
-	if now.Sub(l.toldHTTP) < time.Minute {
+	if now.Sub(*l.toldHTTP) < time.Minute {
 		return ""
 	}
-	l.toldHTTP = now
+	*l.toldHTTP = now
 	return "protocol error: " + err.Error() + "; further ones are not logged for a minute"
 }
 

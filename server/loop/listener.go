@@ -51,6 +51,9 @@ func Listen(loops []*Loop, tcp []string, path string, perm os.FileMode, logger *
 		}
 	}
 	loops[0].listen = ln
+	for _, l := range loops[1:] {
+		l.toldHTTP = loops[0].toldHTTP
+	}
 	return ln, nil
 }
 

@@ -60,7 +60,6 @@ type Loop struct {
 	going       []*conn // have a reply that goes on, and room for the next piece
 	slow        []*conn // have more output waiting than their soft limit, or a reply that goes on
 	slowChecked time.Time
-	toldHTTP    time.Time
 	now         time.Time // when the last command ended
 	began       time.Time // the round under way
 	away        bool      // nobody had looked at the sockets for a while before it
@@ -91,6 +90,10 @@ type Loop struct {
 
 	draining bool // takes no input any more
 
+	// toldHTTP is when an HTTP request was last logged. The loops of a listener share it, and the
+	// executor's lock guards it.
+	toldHTTP *time.Time
+
 	// Guarded by the executor's lock.
 	dirty   []*conn // have bytes in Session.W
 	resumed []*conn
@@ -111,6 +114,7 @@ type Loop struct {
 func New(ex *executor.Executor, node *session.Node, st *settings.Settings, logger *slog.Logger, ticks bool) (*Loop, error) {
 	l := &Loop{
 		executor: ex, node: node, settings: st, logger: logger, ticks: ticks,
+		toldHTTP: new(time.Time),
 	}
 	var err error
 	l.shakes.wake = l.Wake
