@@ -3,6 +3,7 @@ package pages
 import (
 	"bytes"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 )
@@ -36,22 +37,37 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// TestCopyStops: the garbage collector does not have to wait for the end of a long copy.
+// TestCopyStops: the runtime can stop a goroutine in the middle of a long copy, so the garbage
+// collector does not have to wait for its end. With one processor, the test runs only while the
+// copying goroutine is stopped.
 func TestCopyStops(t *testing.T) {
-	from, to := make([]byte, 64<<20), make([]byte, 64<<20)
-	for range 200 {
-		var copied atomic.Bool
-		go func() {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	from := make([]byte, 64<<20)
+	to := make([]byte, len(from))
+	var ended atomic.Bool
+	var copier sync.WaitGroup
+	defer copier.Wait()
+	defer ended.Store(true)
+	copier.Go(func() {
+		defer ended.Store(true)
+		for i := 0; i < 400 && !ended.Load(); i++ {
+			from[0]++
+			from[len(from)-1]++
 			Copy(to, from)
-			copied.Store(true)
-		}()
-		n := 0
-		for ; !copied.Load(); n++ {
-			runtime.GC()
 		}
-		if n > 4 {
-			return
+	})
+	for stops := 0; stops < 5; runtime.Gosched() {
+		if ended.Load() {
+			t.Fatalf("the copies were interrupted only %d times", stops)
+		}
+		if endsDiffer(to) {
+			stops++
 		}
 	}
-	t.Error("no copy was interrupted")
 }
+
+// endsDiffer reports whether the first and the last byte of b differ. A stopped goroutine may be
+// writing to b.
+//
+//go:norace
+func endsDiffer(b []byte) bool { return b[0] != b[len(b)-1] }

@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"errors"
 	"testing"
 	"unsafe"
 
@@ -23,9 +24,10 @@ func TestPopulate(t *testing.T) {
 		missing += int(1 - page&1)
 	}
 	if missing > 0 {
-		var name unix.Utsname
-		_ = unix.Uname(&name)
-		t.Errorf("%d of %d pages are not there (Linux %s; before 5.14 there is no MADV_POPULATE_WRITE)", missing, len(there), unix.ByteSliceToString(name.Release[:]))
+		if err := unix.Madvise(whole[:pageSize], unix.MADV_POPULATE_WRITE); errors.Is(err, unix.EINVAL) {
+			t.Skip("Linux before 5.14 has no MADV_POPULATE_WRITE")
+		}
+		t.Errorf("%d of %d pages are not there", missing, len(there))
 	}
 	populate(nil)
 	populate(whole[1:100]) // no whole page
