@@ -9,9 +9,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/server"
+	"github.com/streamd/streamd/tests/inprocess"
 	"github.com/streamd/streamd/tests/suite"
 )
+
+// roomyDisk reports ample free space, so that a full disk of this machine causes no finding.
+type roomyDisk struct{ aof.FS }
+
+func (roomyDisk) FreeSpace() (free int64, ok bool) { return 1 << 40, true }
 
 // definedServer is a server to which files are applied.
 type definedServer struct {
@@ -20,9 +28,9 @@ type definedServer struct {
 }
 
 func newDefinedServer(t *testing.T, commands ...string) definedServer {
-	sock, stop := startServer(t, suite.ShortDir(t), "enable-debug-command yes")
+	options := server.Options{FS: roomyDisk{aof.OS()}}
+	sock := inprocess.Start(t, options, "dir "+suite.ShortDir(t), "enable-debug-command yes").Socket
 	s := definedServer{connectTo(t, sock), t}
-	t.Cleanup(stop)
 	t.Cleanup(s.Close)
 	s.send(commands...)
 	return s

@@ -15,7 +15,7 @@ import (
 func TestStatusCheck(t *testing.T) {
 	var days atomic.Int64
 	clock := func() time.Time { return time.Now().AddDate(0, 0, int(days.Load())) }
-	sock := inprocess.Start(t, server.Options{FS: crashfs.New(), Clock: clock}).Socket
+	sock := inprocess.Start(t, server.Options{FS: roomyDisk{crashfs.New()}, Clock: clock}).Socket
 	t.Setenv("STREAMD_PORT", "0")
 	t.Setenv("STREAMD_UNIXSOCKET", sock)
 	run := func(line string, wantCode int, want string) {
