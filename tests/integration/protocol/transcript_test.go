@@ -311,7 +311,7 @@ func (p *player) client(n int) *kit.Client {
 
 func (p *player) closeAll() {
 	for n, c := range p.clients {
-		_ = c.Conn.Close()
+		c.HangUp()
 		delete(p.clients, n)
 	}
 	clear(p.resp3)
@@ -326,7 +326,7 @@ func (p *player) step(s *step) error {
 		wait(time.Duration(s.waitMS) * time.Millisecond)
 		return nil
 	case '!':
-		_ = p.client(s.client).Conn.Close()
+		p.client(s.client).HangUp()
 		delete(p.clients, s.client)
 		delete(p.resp3, s.client)
 		delete(p.inTransaction, s.client)
@@ -347,7 +347,10 @@ func (p *player) step(s *step) error {
 		p.changed = true
 		p.unheard[s.client] = true
 		p.awaitPassage()
-		return c.Arrived()
+		if p.st.version != "" {
+			return c.Arrived() // Redis has one loop, and would spend CLIENT REPLY SKIP on an empty line
+		}
+		return c.Executed()
 	}
 	if s.reply == "(nothing)" {
 		return c.Silent()

@@ -143,6 +143,8 @@ func TestLogWriteFailsEverysec(t *testing.T) {
 	if len(y.inDoubt) == 0 || len(y.unanswered) > 0 {
 		t.Errorf("%d in doubt, %d unanswered:\n%s", len(y.inDoubt), len(y.unanswered), p.Log)
 	}
+	// The round in which an event loop learns of the failure is in doubt, also without a writer.
+	reader.Do("ECHO", "that round is over")
 	for range 3 {
 		for _, words := range [][]string{{"SET", "a", "b"}, {"XADD", "never", "*", "f", "v"}, {"DEL", "before"}, {"PING"}} {
 			if v := reader.Do(words...); !strings.HasPrefix(string(v.Text), "MISCONF ") {

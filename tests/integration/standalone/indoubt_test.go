@@ -109,11 +109,11 @@ func TestHeldAnswersWhenTheSyncFails(t *testing.T) {
 	}
 	offset.Store(int64(3 * time.Second)) // answers are held once a sync takes more than two seconds
 	c.Send("SET", "a", "2")
-	if err := errors.Join(c.Arrived(), c.Silent()); err != nil {
+	if err := errors.Join(c.Executed(), c.Silent()); err != nil {
 		t.Errorf("a write is not held: %v", err)
 	}
 	other.Send("GET", "a")
-	if err := errors.Join(other.Arrived(), other.Silent()); err != nil {
+	if err := errors.Join(other.Executed(), other.Silent()); err != nil {
 		t.Errorf("a read shows what is not durable: %v", err)
 	}
 	close(release)

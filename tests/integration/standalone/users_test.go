@@ -116,15 +116,17 @@ func TestConnectionsOfUsersThatAreGone(t *testing.T) {
 	listener.Want(`*3["subscribe", "news", :1]`, "SUBSCRIBE", "news")
 	pattern.Want(`*3["psubscribe", "a*", :1]`, "PSUBSCRIBE", "a*")
 	reader.Send("XREAD", "BLOCK", "0", "STREAMS", "s", "$")
-	if err := reader.Arrived(); err != nil {
+	if err := reader.Executed(); err != nil {
 		t.Fatal(err)
 	}
 	admin.Want("+OK", "ACL", "SETUSER", "bob", "resetchannels", "&news")
 	wantEnded(pattern, "")
 	admin.Want(":1", "PUBLISH", "news", "hello")
+	// DELUSER drops the output that the listener's event loop has not sent yet.
+	kit.Equal(t, "the message", listener.Read().String(), `*3["message", "news", "hello"]`)
 	self.Send("ACL", "DELUSER", "bob")
 	wantEnded(self, ":1")
 	wantEnded(reader, "")
-	wantEnded(listener, `*3["message", "news", "hello"]`)
+	wantEnded(listener, "")
 	admin.Want("+PONG", "PING")
 }

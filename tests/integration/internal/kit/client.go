@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,9 +83,30 @@ func (c *Client) Want(reply string, words ...string) {
 	}
 }
 
-// Arrived waits until the server has read what was sent, and for a moment in which it can carry it
-// out: with several event loops it may otherwise take what another client sends later before it.
+// Executed waits until streamd has executed or blocked the one command that was sent over a unix
+// socket. With several event loops, a later command of another client could overtake a command that
+// was only read. A loop executes its input before it reads again, so Executed has it read an empty
+// line, which has no reply.
+func (c *Client) Executed() error {
+	if err := c.awaitRead(); err != nil {
+		return err
+	}
+	if _, err := io.WriteString(c.Conn, "\r\n"); err != nil {
+		return err
+	}
+	return c.Arrived()
+}
+
+// Arrived waits until the server has read what was sent, which orders the commands of a server with
+// one event loop. Only the unix sockets of Linux report that, so it waits a moment longer.
 func (c *Client) Arrived() error {
+	err := c.awaitRead()
+	time.Sleep(5 * time.Millisecond)
+	return err
+}
+
+// awaitRead waits until the socket's send queue is empty.
+func (c *Client) awaitRead() error {
 	raw, err := c.Conn.(syscall.Conn).SyscallConn()
 	if err != nil {
 		return err
@@ -98,11 +121,25 @@ func (c *Client) Arrived() error {
 		case ioctl != nil:
 			return ioctl
 		case left == 0:
-			time.Sleep(5 * time.Millisecond)
 			return nil
 		case time.Since(start) > ReplyTimeout:
 			return errors.New("the server does not read")
 		}
+	}
+}
+
+// HangUp closes the connection. On a unix socket it waits until the server has dropped the client,
+// so that no later command on another event loop still finds it.
+func (c *Client) HangUp() {
+	c.T.Helper()
+	defer func() { _ = c.Conn.Close() }()
+	conn, ok := c.Conn.(*net.UnixConn)
+	if !ok || conn.CloseWrite() != nil {
+		return
+	}
+	_ = conn.SetReadDeadline(time.Now().Add(ReplyTimeout))
+	if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
+		c.T.Error("the server keeps a client that has hung up")
 	}
 }
 

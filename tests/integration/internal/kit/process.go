@@ -82,7 +82,7 @@ func (p *Process) Serves() bool {
 	if err != nil {
 		return false
 	}
-	defer func() { _ = conn.Close() }()
+	defer NewClient(p.T, conn).HangUp() // tests count the server's clients
 	_ = conn.SetDeadline(time.Now().Add(ReplyTimeout))
 	c := resp.NewClient(conn)
 	if i := slices.Index(p.Args, "--requirepass"); i >= 0 { // strangers are not told whether it is loading
