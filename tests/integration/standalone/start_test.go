@@ -18,11 +18,12 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// startLimited starts streamd with a limit of open files.
+// startLimited starts streamd with a limit of open files. It has one event loop, because each loop
+// needs descriptors.
 func startLimited(t *testing.T, files int, args ...string) *kit.Process {
 	t.Helper()
 	p := kit.NewProcess(t, "/bin/sh")
-	p.Args = append([]string{"-c", "ulimit -n " + strconv.Itoa(files) + `; exec "$0" "$@"`, kit.Binary,
+	p.Args = append([]string{"-c", "ulimit -n " + strconv.Itoa(files) + `; GOMAXPROCS=2 exec "$0" "$@"`, kit.Binary,
 		"--port", "0", "--unixsocket", p.Sock, "--dir", filepath.Join(p.Dir, "data")}, args...)
 	return p.Launch()
 }
@@ -269,6 +270,24 @@ func TestClusterFromSingleServer(t *testing.T) {
 	}
 }
 
+// publicDir returns a temporary directory that all users can enter. It is in /tmp if TMPDIR is
+// private.
+func publicDir(t *testing.T) string {
+	t.Helper()
+	parent := filepath.Dir(suite.ShortDir(t))
+	for dir := parent; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if kit.Must[os.FileInfo](t)(os.Stat(dir)).Mode()&0o001 == 0 {
+			parent = "/tmp"
+		}
+	}
+	dir := kit.Must[string](t)(os.MkdirTemp(parent, "sd"))
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	if err := os.Chmod(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 // TestStartedByRoot: files that root creates in the directory of another user belong to that user.
 // If they do not, the start as that user fails with an error that says who has to own them.
 func TestStartedByRoot(t *testing.T) {
@@ -277,23 +296,24 @@ func TestStartedByRoot(t *testing.T) {
 		kit.Missing(t, "files are given away by root only")
 	}
 	const user = 12345
-	p := kit.StartStreamd(t, kit.Binary)
+	public := publicDir(t)
+	data := filepath.Join(public, "data")
+	p := kit.StartStreamd(t, kit.Binary, "--dir", data)
 	p.Client().Want("+OK", "SET", "a", "b")
 	if code := p.Stop(); code != 0 {
 		t.Fatal(code)
 	}
-	if err := os.Chmod(p.Dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	theirs := filepath.Join(p.Dir, "theirs")
+	theirs := filepath.Join(public, "theirs")
 	if err := os.Mkdir(theirs, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Chown(theirs, user, user); err != nil {
-		t.Fatal(err)
+		kit.Missing(t, "the root of this container cannot give files away: "+err.Error())
 	}
+	program := filepath.Join(public, "streamd")
+	kit.RunTool(t, "", "cp", kit.Binary, program)
 	asUser := func(dir string) string {
-		cmd := exec.Command(kit.Binary, "--port", "0", "--unixsocket", filepath.Join(theirs, "s"), "--dir", dir)
+		cmd := exec.Command(program, "--port", "0", "--unixsocket", filepath.Join(theirs, "s"), "--dir", dir)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: user, Gid: user}}
 		out, err := cmd.CombinedOutput()
 		if err == nil {
@@ -301,10 +321,9 @@ func TestStartedByRoot(t *testing.T) {
 		}
 		return string(out)
 	}
-	if err := os.Chmod(filepath.Dir(kit.Binary), 0o755); err != nil {
+	if err := os.Chmod(program, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	data := filepath.Join(p.Dir, "data")
 	if out, want := asUser(data), "belongs to root, and this server runs as 12345: as root, run `chown -R 12345: "+
 		data+"`"; !strings.Contains(out, want) {
 		t.Errorf("want %q:\n%s", want, out)
