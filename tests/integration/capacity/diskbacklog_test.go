@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/streamd/streamd/tests/integration/internal/kit"
@@ -46,10 +47,19 @@ func TestLargeEntriesOnDiskCauseNoStall(t *testing.T) {
 	}
 }
 
+// unixBufferBytes returns how much a server can send to a unix socket whose client does not read.
+// The client cannot change that.
+func unixBufferBytes(t *testing.T) int {
+	fd := kit.Must[int](t)(syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0))
+	defer func() { _ = syscall.Close(fd) }()
+	return kit.Must[int](t)(syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_SNDBUF))
+}
+
 func TestDeliveredEntriesStayOnDiskUntilTheClientReads(t *testing.T) {
 	p, c, _ := serveOnDisk(t)
-	for i := range 200 {
-		c.Do("XADD", "q", "*", "key", fmt.Sprint(i), "text", strings.Repeat("x", 40<<10))
+	const textBytes = 40 << 10
+	for i := range 200 + unixBufferBytes(t)/textBytes {
+		c.Do("XADD", "q", "*", "key", fmt.Sprint(i), "text", strings.Repeat("x", textBytes))
 	}
 	c.Want("+OK", "XGROUP", "CREATE", "q", "g", "0", "KEYFIELD", "key", "KEYORDER", "yes")
 	c.Want("+OK", "XCFGSET", "q", "DELETEACKED", "yes")
