@@ -178,9 +178,11 @@ func TestCertifiedRemoved(t *testing.T) {
 // TestCertifiedAway: a node that was away while all others were replaced finds out who they are.
 func TestCertifiedAway(t *testing.T) {
 	inTLS(t, func(k *tlsKit) {
-		k.begin("a", "b", "c", "d")
-		k.members(4)
+		k.begin("a", "b", "c")
+		k.voters("a", "b", "c") // if d got a vote, no other voter could be removed while it is away
 		d := k.get("d")
+		k.must(d.open(context.Background(), k.certified("d", joining("a:7000"))))
+		k.members(4)
 		away := d.id()
 		d.stop()
 		k.wait("the node to be missed", func() bool { return k.get("a").node.View().Find(away).Health == facts.Failed })
