@@ -17,6 +17,8 @@ const (
 	ownDescriptors = 32
 	// loopDescriptors is how many descriptors each event loop after the first needs.
 	loopDescriptors = 3
+	// lullDescriptors is how many more such a loop needs on a single server, after it has been idle.
+	lullDescriptors = 1
 	// memberDescriptors is how many more descriptors a node of a cluster needs: for connections to
 	// and from some fifteen other nodes, votes and snapshots.
 	memberDescriptors = 128
@@ -32,6 +34,8 @@ func (s *Server) descriptors() (limit, own int, err error) {
 	own = ownDescriptors + loopDescriptors*len(s.loops)
 	if s.settings.ClusterEnabled() {
 		own += memberDescriptors
+	} else {
+		own += lullDescriptors * (len(s.loops) - 1)
 	}
 	if relays(s.settings) {
 		own += loopDescriptors * len(s.loops)

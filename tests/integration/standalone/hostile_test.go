@@ -475,7 +475,7 @@ func TestMaxClients(t *testing.T) {
 // processor is filled with the complaint.
 func TestOutOfDescriptors(t *testing.T) {
 	t.Parallel()
-	p := startLimited(t, 200) // maxclients then admits all clients of this test
+	p := startLimited(t, 200, 1) // maxclients then admits all clients of this test
 	first := p.Client()
 	first.Want("+OK", "SET", "a", "1")
 	p.Limit(unix.RLIMIT_NOFILE, 40, 40)

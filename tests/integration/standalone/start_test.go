@@ -1,12 +1,12 @@
 package standalone
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,12 +18,13 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// startLimited starts streamd with a limit of open files. It has one event loop, because each loop
+// startLimited starts streamd with a limit of open files and a number of event loops, each of which
 // needs descriptors.
-func startLimited(t *testing.T, files int, args ...string) *kit.Process {
+func startLimited(t *testing.T, files, loops int, args ...string) *kit.Process {
 	t.Helper()
 	p := kit.NewProcess(t, "/bin/sh")
-	p.Args = append([]string{"-c", "ulimit -n " + strconv.Itoa(files) + `; GOMAXPROCS=2 exec "$0" "$@"`, kit.Binary,
+	script := fmt.Sprintf(`ulimit -n %d; GOMAXPROCS=%d exec "$0" "$@"`, files, 2*loops)
+	p.Args = append([]string{"-c", script, kit.Binary,
 		"--port", "0", "--unixsocket", p.Sock, "--dir", filepath.Join(p.Dir, "data")}, args...)
 	return p.Launch()
 }
@@ -32,7 +33,7 @@ func startLimited(t *testing.T, files int, args ...string) *kit.Process {
 // segments.
 func TestMoreClientsThanDescriptors(t *testing.T) {
 	for _, policy := range []string{"everysec", "always"} {
-		p := startLimited(t, 100, "--appendfsync", policy)
+		p := startLimited(t, 100, 1, "--appendfsync", policy)
 		first := p.Client()
 		served, refused := 0, 0
 		for range 120 {
@@ -68,6 +69,27 @@ func TestMoreClientsThanDescriptors(t *testing.T) {
 		}
 		p.Kill()
 	}
+}
+
+// TestIdleLoopsLeaveDescriptors: a loop that has been idle needs one more descriptor. A server with
+// many loops still answers surplus clients, and can write a snapshot.
+func TestIdleLoopsLeaveDescriptors(t *testing.T) {
+	t.Parallel()
+	const loops = 32
+	p := startLimited(t, 200, loops)
+	first := p.Client()
+	for n := 1; ; n++ {
+		c := p.Client()
+		v, err := ping(c)
+		if strings.Contains(v, "max number of clients reached") && n > loops {
+			break
+		}
+		if err != nil || v != "+PONG" {
+			t.Fatalf("client %d: %s, %v", n, v, err)
+		}
+		c.Want("*-1", "BLPOP", "none", "0.015") // its loop sleeps meanwhile
+	}
+	first.Want("+OK", "SAVE")
 }
 
 // ping returns the reply as text. A surplus client may get its error before it has sent anything,
