@@ -250,7 +250,7 @@ func TestLongListOfDelayedKeepsFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.until("the reply has begun", func() bool { return strings.Contains(d.do("INFO commandstats"), "xdelayed") })
-	d.together("DEL s", "SAVE")
+	d.do("DEL s", "SAVE")
 	d.pass(40)
 	reply, err := slow.Read()
 	same := func(e resp.Value, id string) bool { return replyText(e) == id+" f "+entryText }

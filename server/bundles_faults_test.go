@@ -317,11 +317,7 @@ func TestLostBundle(t *testing.T) {
 		}
 		damaged := onDisk(t, spoil(saved))
 		damaged.refuses("XRANGE s - +", "DAMAGED entries 1-0 to 3-0 of 's'")
-		damaged.do("XADD s 5 f e")
-		damaged.until("SAVE works after the snapshot that damage causes", func() bool {
-			_, err := damaged.try("SAVE")
-			return err == nil
-		})
+		damaged.do("XADD s 5 f e", "SAVE")
 		if got := damaged.do("XRANGE s 4 +"); got != "4-0 f d 5-0 f e" || damaged.info("disk_damaged") != 1 {
 			t.Errorf("byte %d: the other entries are %s", at, got)
 		}

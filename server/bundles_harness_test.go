@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server"
 	"github.com/streamd/streamd/server/settings"
+	"github.com/streamd/streamd/server/shard"
 	"github.com/streamd/streamd/tests/inprocess"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -89,12 +91,18 @@ func replyText(v resp.Value) string {
 	return strings.TrimSpace(strings.Join(texts, " "))
 }
 
-// do returns the reply to the last of the commands, none of which may fail.
+// do returns the reply to the last of the commands, none of which may fail. The server begins
+// snapshots by itself to free files, so do repeats a command that one of them holds up.
 func (d *diskServer) do(commands ...string) (reply string) {
 	d.t.Helper()
 	for _, command := range commands {
 		var err error
-		if reply, err = d.try(command); err != nil {
+		for end := time.Now().Add(suite.Timeout); time.Now().Before(end); <-time.After(time.Millisecond) {
+			if reply, err = d.try(command); !errors.Is(err, shard.ErrSaving) {
+				break
+			}
+		}
+		if err != nil {
 			d.t.Fatalf("%.60s: %v\n%s", command, err, d.logged())
 		}
 	}

@@ -139,7 +139,7 @@ func TestReplyKeepsFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.until("the reply has begun", func() bool { return strings.Contains(d.do("INFO commandstats"), "xrange") })
-	d.together("DEL s", "SAVE") // a tick in between could begin a snapshot to free the files
+	d.do("DEL s", "SAVE")
 	d.pass(40)
 	if reply, err := slow.Read(); err != nil || len(reply.Elems) != 200 {
 		t.Fatalf("%d entries, %v", len(reply.Elems), err)

@@ -159,7 +159,7 @@ func TestContinuousBackupGoesOn(t *testing.T) {
 	back := u.away()
 	for range 2 {
 		u.change(p)
-		p.Client().Want("+OK", "SAVE")
+		p.Eventually("+OK", "SAVE")
 		u.change(p)
 		p.Restart()
 	}

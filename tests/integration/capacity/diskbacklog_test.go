@@ -86,7 +86,7 @@ func TestBackupRightAfterDropOfDamage(t *testing.T) {
 	}
 	kit.Until(t, "there is a bundle", func() bool { return c.Number("disk", "disk_bundles") > 0 })
 	c.Want("+OK", "CONFIG", "SET", "maxmemory", "0")
-	c.Want("+OK", "SAVE")
+	p.Eventually("+OK", "SAVE")
 	(&gatedDisk{dir: p.GivenDir()}).damage(t, "entry50.")
 	kit.WantRun(t, 1, "XDAMAGED DROP", "backup", filepath.Join(suite.ShortDir(t), "target"), "--addr", p.Addr)
 	c.Do("XDAMAGED", "DROP", "s")
