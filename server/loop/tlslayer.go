@@ -123,6 +123,7 @@ func (x *upstreamConn) shakeHands() {
 		return
 	}
 	delete(l.upstreams, x.fd)
+	l.poller.remove(x.fd) // epoll would go on reporting the duplicate
 	l.poller.close(x.fd)
 	x.fd = -1
 	l.shakes.start(fd, true, l.certs.Client, l.turns, x.shaken)

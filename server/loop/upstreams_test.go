@@ -114,3 +114,22 @@ func TestSlowClientLosesNoUpstreamEvent(t *testing.T) {
 		})
 	}
 }
+
+// TestHandshakeLeavesThePoller: the handshake works on a duplicate of the socket. If the poller
+// still watched the original, it would report that without end.
+func TestHandshakeLeavesThePoller(t *testing.T) {
+	store, _ := storeFor(t)
+	eachPoller(t, func(p *pollerRig) {
+		ours, theirs := socketPair(p.t)
+		defer p.p.close(theirs)
+		if err := p.p.add(ours, readable|writable); err != nil {
+			p.t.Fatal(err)
+		}
+		l := &Loop{poller: p.p, certs: store, turns: make(turns, 1)}
+		l.shakes.wake = func() {}
+		defer l.shakes.close()
+		x := &upstreamConn{l: l, fd: ours}
+		x.shakeHands()
+		p.quiet()
+	})
+}
