@@ -136,7 +136,7 @@ func (n *Node) discover() error {
 		case len(missing) > 0:
 			h.say("the other nodes: " + strings.Join(missing, "; "))
 		case len(seeds) > 0:
-			h.say("a cluster to begin at " + strings.Join(seeds, " or "))
+			h.say("the other nodes: none of " + strings.Join(seeds, ", ") + " belongs to a cluster yet")
 		default:
 			h.say("an invitation: the data directory is empty, and nothing was said of how to begin (bootstrap, join or peers)")
 		}

@@ -37,7 +37,7 @@ func TestWaitingNamesItsObject(t *testing.T) {
 
 		var idle sync.WaitGroup
 		idle.Go(func() { check(k.get("c").waitsFor(2*patience, func(*cluster.NodeOptions) {}), "an invitation: ") })
-		check(b.waitsFor(patience, joining("c:7000")), "a cluster to begin at c:7000")
+		check(b.waitsFor(patience, joining("c:7000")), "the other nodes: none of c:7000 belongs to a cluster yet")
 		idle.Wait()
 
 		k.must(k.get("a").open(within(time.Minute), bootstrap))
