@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -36,6 +37,10 @@ func (f osFile) Allocate(size int64) error {
 		return err
 	}
 }
+
+// blockBytes returns the unit of a file system's block counts. Bsize is only the best size for a
+// transfer, which can be far larger.
+func blockBytes(disk *unix.Statfs_t) int64 { return int64(cmp.Or(disk.Frsize, disk.Bsize)) }
 
 // zeroPages is memory for direct writes, whose place has to be a multiple of a page too. It is never written to, so it takes none.
 var zeroPages = sync.OnceValues(func() ([]byte, error) {

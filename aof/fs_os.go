@@ -178,23 +178,19 @@ func (f osFile) hasRoom(size int64) bool {
 	return size <= available(&disk)+file.Blocks*512-smallFilesRoom
 }
 
-// DiskSpace tells how many bytes of the file system of a directory are free for this process, and how many it has; ok is false if the system does not
-// tell.
+// DiskSpace returns the available bytes and the size of a directory's file system, as df shows
+// them. ok is false if the system does not tell.
 func DiskSpace(dir string) (free, size int64, ok bool) {
 	var disk unix.Statfs_t
 	if unix.Statfs(dir, &disk) != nil || disk.Blocks == 0 {
 		return 0, 0, false
 	}
-	return available(&disk), int64(disk.Blocks) * int64(disk.Bsize), true
+	return available(&disk), int64(disk.Blocks) * blockBytes(&disk), true
 }
 
-// available is how many bytes of a file system this process can still have.
+// available returns the bytes that df calls available. Blocks that are reserved for root never
+// count, because root cannot use them in a user namespace or on btrfs. FreeBSD reports a negative
+// number while they are in use.
 func available(disk *unix.Statfs_t) int64 {
-	free := int64(disk.Bavail)
-	if os.Geteuid() == 0 {
-		// Root may use the reserved blocks, but not those that ext4 keeps for itself: 2 % of the raw
-		// size, and at most 4,096.
-		free = max(free, int64(disk.Bfree)-min(int64(disk.Blocks)/40, 4096))
-	}
-	return free * int64(disk.Bsize)
+	return max(int64(disk.Bavail), 0) * blockBytes(disk)
 }

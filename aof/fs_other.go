@@ -19,6 +19,9 @@ func (f osFile) Allocate(size int64) error {
 	return f.Truncate(size)
 }
 
+// blockBytes returns the unit of a file system's block counts.
+func blockBytes(disk *unix.Statfs_t) int64 { return int64(disk.Bsize) }
+
 // lastReference reports false, because these systems do not tell whether another process reads a
 // file.
 func lastReference(*os.File) bool { return false }
