@@ -21,4 +21,7 @@ type Report struct {
 	Findings []Finding         `json:"findings,omitempty"` // about the node itself
 	Settings map[string]string `json:"settings,omitempty"` // settings that all nodes should share
 	Machine  string            `json:"machine,omitempty"`  // its cluster-machine
+
+	DeletedEarly   int64 `json:"deleted_early,omitempty"`    // entries that it deleted before KEEP was over
+	DeletedEarlyMS int64 `json:"deleted_early_ms,omitempty"` // Unix time of the last such deletion
 }
