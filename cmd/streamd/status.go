@@ -37,6 +37,19 @@ type serverStatus struct {
 	Cluster           *admin.ClusterStatus `json:"cluster,omitempty"`
 	Findings          []facts.Finding      `json:"findings,omitzero"` // nil: the server has no checks
 	Backup            *backupStatus        `json:"backup,omitempty"`  // nil: there is no continuous backup
+
+	DeletedEarly *earlyStatus `json:"deleted_early,omitempty"` // nil: none lately, or the server does not tell
+}
+
+// earlyStatus describes the finished entries that were deleted before KEEP was over.
+type earlyStatus struct {
+	Entries    int64 `json:"entries"`     // of all nodes, each since its start
+	SecondsAgo int64 `json:"seconds_ago"` // of the last deletion
+}
+
+func (e *earlyStatus) String() string {
+	return fmt.Sprintf("%s deleted early since the start, the last %s ago",
+		cli.Count(e.Entries, "finished entry", "finished entries"), time.Duration(e.SecondsAgo)*time.Second)
 }
 
 type backupStatus struct {
@@ -107,6 +120,9 @@ func askStatus(c *connect.Conn) (s *serverStatus, err error) {
 	if encrypted, ok := info["backup_encrypted"]; ok && info["backup_state"] != "off" {
 		s.Backup = &backupStatus{State: info["backup_state"], Encrypted: encrypted == "1"}
 	}
+	if n := info.Int("deleted_early_entries"); n > 0 {
+		s.DeletedEarly = &earlyStatus{Entries: n, SecondsAgo: info.Int("deleted_early_seconds_ago")}
+	}
 	_, sharded := info["cluster_shard0"]
 	if f := importer.FollowingIn(info, sharded); f.Addr != "" && info["cluster_waiting_for"] == "" {
 		s.Source = &f
@@ -144,6 +160,10 @@ func (s *serverStatus) write(w io.Writer) error {
 	}
 	if s.DeadLetters > 0 {
 		t.Row("queues", fmt.Sprintf("%d dead letters since the start", s.DeadLetters))
+	}
+	if s.DeletedEarly != nil {
+		t.Row("keep", s.DeletedEarly.String())
+		t.Row("", "room was short: `streamd queues` marks their streams with deleted-early")
 	}
 	if s.Cluster != nil {
 		t.status()

@@ -175,6 +175,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Results of a total of {{ $labels.stream }} are lost"
+      - alert: StreamdDeletedEarly
+        expr: increase(streamd_entries_deleted_early_total{job!=""}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has deleted finished entries before KEEP was over: streamd queues names the streams"
       - alert: StreamdDeadLetters
         expr: increase(streamd_dead_letters_total{job!=""}[10m]) > 0
         labels: {severity: warning}

@@ -19,6 +19,10 @@ func infoChecks(r *infoReport) {
 		r.text(prefix+"problem", oneLine(f.Problem))
 		r.text(prefix+"advice", oneLine(f.Advice))
 	}
+	if entries, age := health.DeletedEarly(r.node); entries > 0 {
+		r.number("deleted_early_entries", entries)
+		r.number("deleted_early_seconds_ago", int64(age.Seconds()))
+	}
 }
 
 func findingPrefix(i int) string { return "finding" + strconv.Itoa(i) + "_" }

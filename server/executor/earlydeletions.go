@@ -23,6 +23,7 @@ type earlyDeletions struct {
 func (e *earlyDeletions) add(d streams.EarlyDeletions) {
 	if d.Entries > 0 {
 		e.node.Stats.DeletedEarly += d.Entries
+		e.node.Stats.DeletedEarlyMS = e.node.Host.NowMS()
 		e.unlogged.Entries += d.Entries
 		e.unlogged.Key = d.Key
 	}

@@ -77,6 +77,13 @@ func alarms() map[string]alarm {
 			r.do("XLEN jobs")                   // makes the runs that are due
 		}},
 		"StreamdGroupPaused": {doing("XGROUP CREATE jobs g 0 MKSTREAM"), doing("XGROUP CFGSET jobs g PAUSED yes")},
+		"StreamdDeletedEarly": {
+			doing("XGROUP CREATE jobs g 0 MKSTREAM", "XCFGSET jobs KEEP 1d MAXLEN 1 OVERFLOW REJECT", "XADD jobs * a 1"),
+			func(r *rig) {
+				r.do("XREADGROUP GROUP g c NOACK STREAMS jobs >", "XADD jobs * a 1")
+				r.ex.Look(func(*session.Node) { r.ex.Tick() }) // the first tick counts the deletion
+			},
+		},
 		"StreamdDeadLetters": {
 			doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0 VISIBILITY 1h MAXDELIVER 1",
 				"XREADGROUP GROUP g c STREAMS jobs >"),

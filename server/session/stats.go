@@ -19,6 +19,7 @@ type Stats struct {
 	KeyspaceHits, KeyspaceMisses             int64
 	DeliveryTimeouts, DeadLetters            int64 // in groups with options
 	DeletedEarly                             int64 // entries that went before KEEP was over
+	DeletedEarlyMS                           int64 // Unix time at which the last of them went
 	NetIn, NetOut                            int64 // bytes
 	Reads, Writes                            int64 // of sockets
 	QueryLimitClosed, OutputLimitClosed      int64 // connections closed by a buffer limit
