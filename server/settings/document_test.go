@@ -28,8 +28,8 @@ can only be set at the start.** Sizes take the units 'k' (1000), 'kb' (1024), 'm
 
 - Each line has a directive and its value. Values with blanks need quotes, except lists of words
   such as 'bind'.
-- A later line overrides an earlier one, with a warning if both are in the same file. Lines of
-  'save', 'backup-recipient' and 'client-output-buffer-limit' add up.
+- A later line overrides an earlier one, with a warning if that is in the same file or in one that
+  it includes. Lines of 'save', 'backup-recipient' and 'client-output-buffer-limit' add up.
 - '#' begins a comment, unless it is inside a word, in quotes or at the beginning of the value:
   'requirepass a#b # note'. The server refuses an ambiguous line such as 'requirepass a #b'.
 - 'user NAME RULE…' defines a user, with the rules of 'ACL SETUSER'.

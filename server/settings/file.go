@@ -40,8 +40,12 @@ func (l *loader) text(name string, data []byte) {
 		return
 	}
 	earlier := map[int]fileLine{}
+	began := l.order
 	for n, line := range strings.Split(text, "\n") {
 		l.order++
+		if strings.HasPrefix(line, rewriteMark) {
+			began = l.order // CONFIG REWRITE overrides included files on purpose
+		}
 		where := fmt.Sprintf("%s:%d", name, n+1)
 		words, comment, err := splitLine(line)
 		if err == nil && len(words) > 0 {
@@ -53,7 +57,7 @@ func (l *loader) text(name string, data []byte) {
 			}
 			l.problem(where, err)
 		} else if len(words) > 0 {
-			l.noteOverride(earlier, where, n+1, words[0])
+			l.noteOverride(earlier, began, where, n+1, words[0])
 		}
 	}
 }

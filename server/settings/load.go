@@ -111,6 +111,7 @@ type loader struct {
 	source   int    // counts the places that settings come from: defaults, files, flags
 
 	clientPorts map[int]bool // by row: a port for clients was given by its own name, see forNodesOnly
+	lastLines   []fileLine   // by row: the last line of any file that gave it
 
 	refused map[string]string // refusedNames
 	idles   map[string]bool   // idleNames
@@ -119,6 +120,7 @@ type loader struct {
 func newLoader() *loader {
 	s := New()
 	l := &loader{s: s, places: make([]place, len(s.rows)), clientPorts: make(map[int]bool), refused: refusedNames(), idles: make(map[string]bool)}
+	l.lastLines = make([]fileLine, len(s.rows))
 	for _, name := range idleNames() {
 		l.idles[name] = true
 	}
