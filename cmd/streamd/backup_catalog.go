@@ -126,8 +126,7 @@ func (f *catalogRun) run(ctx context.Context, path string, examine targetChecker
 		err = fmt.Errorf("%s has %s", target, cli.Count(int64(problems), "fault", "faults"))
 	case f.maxAge == 0:
 	case s.NewestMS == 0:
-		err = fmt.Errorf("--max-age finds no complete backup in %s: if it has several histories, "+
-			"choose one with --history, or follow `streamd status` of the server that has the right data", target)
+		err = fmt.Errorf("--max-age finds no complete backup in %s%s", target, c.SettleAdvice(f.request))
 	case age > f.maxAge:
 		err = fmt.Errorf("the newest whole state of %s is %v old, more than --max-age", target, age.Round(time.Millisecond))
 	}

@@ -50,7 +50,9 @@ func readCatalog(ctx context.Context, target objects.Store, number int) (c *Cata
 		return nil, err
 	}
 	c.lineages = lineagesOf(c.history, c.singles)
-	c.markCurrent()
+	if err := c.markCurrent(ctx); err != nil {
+		return nil, err
+	}
 	return c, c.findOrphans(ctx)
 }
 

@@ -2,9 +2,12 @@ package restore
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/streamd/streamd/server/backup"
 )
 
 // The line of a lineage consists of its own moments, and of those of each ancestor up to the moment
@@ -12,24 +15,31 @@ import (
 
 // markCurrent marks the current lineage and the settled ones. None counts as settled while the
 // current one has no complete state, so that a restore offers them all.
-func (c *Catalog) markCurrent() {
-	if c.history == nil {
-		return
+func (c *Catalog) markCurrent(ctx context.Context) error {
+	ofSingles, settledBySingles, err := c.followSingles(ctx)
+	if err != nil {
+		return err
 	}
-	standing := c.history.Standing()
-	current := c.withEra(standing.Current)
+	current := ofSingles
+	var standing backup.Standing
+	if c.history != nil {
+		standing = c.history.Standing()
+		current = c.withEra(standing.Current)
+	}
 	if current == nil {
-		return
+		return nil
 	}
 	current.current = true
 	if len(c.lineages) == 1 || current.planNewest(math.MaxInt64) == nil {
-		return
+		return nil
 	}
 	for _, l := range c.lineages {
 		era := cmp.Or(l.last((*record).isEra), new(record))
 		single := cmp.Or(l.last(func(r *record) bool { return !r.isEra() }), new(record))
-		l.settled = !l.current && standing.Settled(era.Number, single.FromMS)
+		bySingles := current == ofSingles && l.history == nil && settledBySingles[l]
+		l.settled = !l.current && (bySingles || standing.Settled(era.Number, single.FromMS))
 	}
+	return nil
 }
 
 // find returns the newest lineage that matches, or nil.
@@ -48,7 +58,7 @@ func (c *Catalog) withEra(number int) *lineage {
 	})
 }
 
-// current returns the current lineage, or nil if the target has only single backups.
+// current returns the current lineage, or nil: a target with only single backups may have none.
 func (c *Catalog) current() *lineage { return c.find(func(l *lineage) bool { return l.current }) }
 
 // owned returns the lineage that the owner of the target writes, or nil.

@@ -42,7 +42,7 @@ func Forget(ctx context.Context, target objects.Store, id string, dryRun bool) (
 	if !l.current && c.inLine(c.current(), l.records[0].FromMS) == l {
 		about += ", and with it restore points of the current history from before its recovery"
 	}
-	if dryRun && !l.settled && c.history != nil {
+	if dryRun && !l.settled {
 		about += ". `streamd backup settle` ends a finding or a choice, and deletes nothing"
 	}
 	if dryRun {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/server/backup"
 	"github.com/streamd/streamd/server/backup/objects"
 )
@@ -16,6 +17,9 @@ func Settle(ctx context.Context, target objects.Store) (string, error) {
 	c, err := readCatalog(ctx, target, 0)
 	if err != nil {
 		return "", err
+	}
+	if c.history == nil {
+		return c.settleSingles(ctx)
 	}
 	owned := c.owned()
 	if owned == nil {
@@ -31,16 +35,38 @@ func Settle(ctx context.Context, target objects.Store) (string, error) {
 			return "", err
 		}
 	}
-	about := fmt.Sprintf("%v, is current", owned)
-	for _, l := range c.lineages {
-		if l != owned {
-			about += fmt.Sprintf("\n%v, is abandoned, and can still be restored with --history", l)
-		}
-	}
-	if c.find(func(l *lineage) bool { return l != owned && !l.settled }) == nil {
+	about, needed := c.describeSettled(owned)
+	if !needed {
 		return about, nil
 	}
 	return about, c.history.Settle(ctx, owned.last((*record).isEra).Number, time.Now())
+}
+
+// describeSettled describes the target after a settlement, and reports whether it needs one.
+func (c *Catalog) describeSettled(chosen *lineage) (about string, needed bool) {
+	about = fmt.Sprintf("%v, is current", chosen)
+	for _, l := range c.lineages {
+		if l != chosen {
+			about += fmt.Sprintf("\n%v, is abandoned, and can still be restored with --history", l)
+			needed = needed || !l.settled
+		}
+	}
+	return about, needed
+}
+
+// SettleAdvice returns the end of an error that says how to end the choice between histories. It
+// returns "" if the request needs no choice.
+func (c *Catalog) SettleAdvice(r Request) string {
+	if _, err := c.chooseLineage(r); err == nil || len(c.named(r.History)) < 2 {
+		return ""
+	}
+	target := cli.Quote(c.target.String())
+	claim := "send it `XBACKUP TAKEOVER`"
+	if c.history == nil {
+		claim = fmt.Sprintf("back it up with `streamd backup %s --addr HOST:PORT`", target)
+	}
+	return fmt.Sprintf(": it has several histories, so choose one with --history. To end the choice, start or "+
+		"restore the server that has the right data, %s, and then run `streamd backup settle %s`", claim, target)
 }
 
 // ownerSlack allows for slow uploads, and for the skew of clocks.
