@@ -38,7 +38,7 @@ func Complete(w io.Writer, target *backup.Writer, dir string) error {
 	return err
 }
 
-// Seal ends the file of a backup, and reads it back.
+// Seal ends the file of a cluster's backup, and reads it back.
 func Seal(w io.Writer, file *aof.SnapshotFile, path string) error {
 	info, err := file.Commit()
 	if err != nil {
@@ -53,6 +53,6 @@ func Seal(w io.Writer, file *aof.SnapshotFile, path string) error {
 		return fmt.Errorf("%s was written, but failed verification: %w", path, err)
 	}
 	_, _ = fmt.Fprintf(w, "%s: %d bytes, read back and verified; "+
-		"`streamd restore %s DIR` makes a data directory of it\n", path, info.Size, path)
+		"`streamd restore %s DIR --cluster` makes a data directory of it\n", path, info.Size, cli.Quote(path))
 	return nil
 }
