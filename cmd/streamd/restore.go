@@ -112,6 +112,10 @@ func (r *restoreRun) toDirectory(ctx context.Context, from *restore.Source, dir 
 	default:
 		r.Note(fmt.Sprintf("%s has the state of %v: start it with streamd --dir %s", dir, from, cli.Quote(dir)))
 	}
+	if err == nil {
+		r.Note("that command reads no configuration file. To keep the password and settings of a service, " +
+			"make this its data directory, and start the service instead (docs/restore.md)")
+	}
 	if err == nil && from.Continuous() {
 		r.Note("if it replaces the original, stop the original and then send the new server XBACKUP TAKEOVER, " +
 			"so that it may use the same backup-target")
