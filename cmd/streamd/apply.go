@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/cmd/streamd/internal/definitions"
-	"github.com/streamd/streamd/cmd/streamd/internal/progress"
 	"github.com/streamd/streamd/internal/textfile"
 )
 
@@ -149,7 +147,7 @@ func (f *applyFlags) carryOut(cmd *cobra.Command, plan *definitions.Plan) error 
 	if f.dryRun && plan.Len()+len(plan.Kept) > 0 {
 		return differsError{errors.New("the server differs from the file; nothing was changed")}
 	}
-	if in, ok := cmd.InOrStdin().(*os.File); ok && progress.IsTerminal(in) && len(plan.Skips) > 0 && !f.yes {
+	if atTerminal(cmd) && len(plan.Skips) > 0 && !f.yes {
 		if err := confirm(cmd, "Skip all waiting messages of these groups?"); err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ type importFlags struct {
 	importer.Run
 	from, to                      login
 	target, databases, check, old string
+	yes                           bool
 }
 
 func importCommand() *cobra.Command {
@@ -64,6 +65,8 @@ all keys with SCAN and DUMP, and then the changed keys again. Stop the writers, 
 users that it lacks and takes over. OLD pauses writes for less than a second, until the last one is
 replicated. From then on OLD and its replicas refuse writes (min-replicas-to-write, saved by CONFIG
 REWRITE), so that no forgotten client writes there. Blocked readers and subscribers are disconnected.
+Before the pause, it counts the entries that the target's policies will delete, and asks at a
+terminal. Without a terminal it needs --yes if unread or pending entries may be among them.
 
 --users copies only the users that the target lacks, for a migration without --switch. It never
 changes a user or password of the target.
@@ -110,6 +113,7 @@ Exit codes: 0 done, no differences, or no obstacles; 1 failed; 2 the command lin
 	flags.StringVar(&f.SentinelPassword, "sentinel-password", "",
 		"password of the Sentinel that is given as the source (default: the login of its master, or none)")
 	flags.BoolVar(&f.Back, "back", false, "make the Redis at --to take over from the streamd SOURCE")
+	flags.BoolVarP(&f.yes, "yes", "y", false, "with --switch: do not ask before the target's policies delete entries")
 	f.from.define(cmd)
 	f.to.define(cmd)
 	return cmd
@@ -142,6 +146,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) (err error) {
 		return cli.Usagef("import copies all databases: leave the number out of the URL, and choose with --db N:M")
 	}
 	f.Switch, f.Out, f.Line = f.old != "", cmd.OutOrStdout(), progress.New(cmd.ErrOrStderr(), cmd.OutOrStdout())
+	f.ConfirmSwitch = func() error { return f.confirmLosses(ctx, cmd) }
 	return f.Do(ctx)
 }
 

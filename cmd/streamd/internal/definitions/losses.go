@@ -74,7 +74,7 @@ func (p *Plan) countLosses() error {
 			continue
 		}
 		l := &loss{stream: d, was: retention(p.stages[0], d), is: retention(p.stages[len(p.policies)], p.next.all[d.id])}
-		if p.needsAllPolicies(d, groups[d.id]) {
+		if !p.takeover && p.needsAllPolicies(d, groups[d.id]) {
 			if hidden, err := hides(); err != nil {
 				return err
 			} else if hidden {
@@ -90,7 +90,11 @@ func (p *Plan) countLosses() error {
 	until := time.Now().Add(countWithin)
 	for _, l := range left {
 		p.server.client.Select(l.stream.db)
-		if err := p.count(l, groups[l.stream.id], until); err != nil {
+		err := p.count(l, groups[l.stream.id], until)
+		if err == nil && p.takeover && !p.unfinished {
+			p.unfinished, err = p.losesUnfinished(l, groups[l.stream.id], until)
+		}
+		if err != nil {
 			return fmt.Errorf("count the entries of %s: %w", l.stream, err)
 		}
 		if l.acked > 0 && l.bound != atLeast {
@@ -284,12 +288,17 @@ func (s *Server) countRange(d *definition, fromMS, toMS int64, until time.Time) 
 	case fromMS <= first && timeOf(d.backlog.lastID) <= toMS:
 		return d.backlog.entries, "", nil
 	}
-	for from, page := strconv.FormatInt(fromMS, 10), 16; ; {
-		v, err := s.client.Do("XRANGE", d.key, from, strconv.FormatInt(toMS, 10), "COUNT", strconv.Itoa(page))
+	return s.countIDs(d.key, strconv.FormatInt(fromMS, 10), strconv.FormatInt(toMS, 10), math.MaxInt64, until)
+}
+
+// countIDs counts the entries of a stream between two ids. It stops once it has seen enough.
+func (s *Server) countIDs(key, from, to string, enough int64, until time.Time) (n int64, bound string, err error) {
+	for page := 16; ; {
+		v, err := s.client.Do("XRANGE", key, from, to, "COUNT", strconv.Itoa(page))
 		n += int64(len(v.Elems))
 		if err != nil || len(v.Elems) < page {
 			return n, "", err
-		} else if time.Now().After(until) {
+		} else if n >= enough || time.Now().After(until) {
 			return n, atLeast, nil
 		}
 		from = "(" + item(v.Elems[page-1], 0)

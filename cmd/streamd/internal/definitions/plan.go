@@ -35,6 +35,9 @@ type Plan struct {
 	changes  []change      // sorted
 	policies []change      // those of policies, in the order in which they are made
 	stages   []policy.List // the policies before each of these, and at the end
+
+	takeover   bool // the plan only counts, for TakeoverLosses
+	unfinished bool // a takeover may delete unread or pending entries
 }
 
 // change adds, changes or removes a definition.

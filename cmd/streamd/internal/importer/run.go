@@ -27,6 +27,7 @@ type Run struct {
 	Follow, Verify, Scan, Users, Switch, Back bool
 	Out                                       io.Writer
 	Line                                      *progress.Line
+	ConfirmSwitch                             func() error // see SwitchOptions.Confirm
 
 	left Skips
 }

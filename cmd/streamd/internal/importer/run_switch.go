@@ -8,7 +8,7 @@ import (
 
 // switchOver makes the target take over from the server that it follows.
 func (x *Run) switchOver(ctx context.Context, old, next *Place) error {
-	done, err := Switch(ctx, old, next, SwitchOptions{Tolerance: x.Tolerance, Login: x.Source.User})
+	done, err := Switch(ctx, old, next, SwitchOptions{Tolerance: x.Tolerance, Login: x.Source.User, Confirm: x.ConfirmSwitch})
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,9 @@ var errInterrupted = errors.New("interrupted")
 type SwitchOptions struct {
 	Tolerance Tolerance
 	Login     string // name of the user on the old server; "" for the default user
+	// Confirm runs when the new server has caught up, and before any change. An error stops the
+	// switch. It may be nil.
+	Confirm func() error
 }
 
 // Switched is the outcome of Switch.
@@ -67,7 +70,10 @@ func Switch(ctx context.Context, old, next *Place, options SwitchOptions) (Switc
 	}
 	s := &switchover{SwitchOptions: options, old: old, next: next, pause: retryPause, replicas: &replicaSet{}}
 	defer func() { s.replicas.close() }()
-	err := s.plan()
+	err := s.confirm(ctx)
+	if err == nil {
+		err = s.plan()
+	}
 	if err == nil {
 		err = s.awaitLast(ctx) // so that the pause is short: Sentinels take a long one for a failure
 	}

@@ -1,6 +1,28 @@
 package importer
 
-import "fmt"
+import (
+	"cmp"
+	"context"
+	"fmt"
+)
+
+// confirm calls Confirm. That can take long, so it comes before the plan, and the connections are
+// made anew: a server may have closed them as idle.
+func (s *switchover) confirm(ctx context.Context) error {
+	if s.Confirm == nil || !s.next.isStreamd() {
+		return nil
+	}
+	if err := s.checkLink(); err != nil {
+		return err
+	}
+	if err := s.awaitLast(ctx); err != nil {
+		return err
+	}
+	if err := s.Confirm(); err != nil {
+		return err
+	}
+	return cmp.Or(s.old.Reopen(), s.next.Reopen())
+}
 
 // plan finds out what the switch has to do, and changes nothing. It returns an error if the new
 // server would not be equal to the old one, or if another server could still accept writes.
