@@ -76,3 +76,24 @@ func TestRestoreOffersCommands(t *testing.T) {
 		kit.WantRun(t, 0, "passed over: the unrelated.* 1 key with 2 entries", strings.Fields(offer)...)
 	}
 }
+
+func TestKeepAllSaysHowToRunWorkers(t *testing.T) {
+	suite.Long(t, "runs a backup, restores and workers")
+	t.Parallel()
+	p := kit.StartTCP(t, kit.Binary)
+	c := p.Client()
+	for i := range 20 {
+		c.RunLines(fmt.Sprintf("XADD q %d f v", 1_500_000_000_000+i))
+	}
+	c.RunLines("XGROUP CREATE q g 0", "XREADGROUP GROUP g c NOACK STREAMS q >")
+	target := backedUp(p)
+	c.RunLines("XPOLICY SET p MATCH q KEEP 1d")
+	const advice = "a worker's --keep.* ends.*run workers without it"
+	kit.WantRun(t, 0, advice, "restore", target, suite.ShortDir(t), "--keep-all")
+	kit.WantRun(t, 0, advice, "restore", target, "--to", p.Addr, "--match", "q", "--replace", "--keep-all")
+	kit.WantRun(t, 0, "", "work", "q", "g", "--addr", p.Addr, "--until-empty", "--", "true")
+	p.Eventually(`"KEEP", "forever"`, "XCFGGET", "q")
+	c.Want(":20", "XLEN", "q")
+	kit.WantRun(t, 0, "", "work", "q", "g", "--addr", p.Addr, "--until-empty", "--keep", "1d", "--", "true")
+	p.Eventually(":0", "XLEN", "q")
+}

@@ -233,5 +233,10 @@ func (l *limits) conclude(r Report) error {
 	default:
 		r.note("limits remove data at once:%s", listed(l.lines))
 	}
+	if l.keepAll && l.Entries > 0 {
+		r.note("a worker's --keep, or the option keep of a library, ends the protection of --keep-all, " +
+			"and deletes old finished entries at once. While you need them, run workers without it " +
+			`(in Django, with "keep": None)`)
+	}
 	return nil
 }
