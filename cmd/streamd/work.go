@@ -34,6 +34,8 @@ reads one line on standard input, and answers with its exit code:
             others. After ten such messages in a row, work stops
   others    the attempt has failed, and the end of standard error says why
 
+If a policy sets the stream's retention, omit --keep, which overrides the policy.
+
 All words after -- belong to the program, so the flags of work come before it.`,
 		Example: `  streamd work orders billing --keep 1d --concurrency 8 -- ./bill.py
   streamd work orders audit --keep 1d --addr 10.0.0.2:6379 --until-empty -- jq -r .fields.amount`,
