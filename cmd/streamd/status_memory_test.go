@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -82,15 +83,13 @@ func TestAdviceFreesWaitingLetters(t *testing.T) {
 	for advice, commands := range map[string][]string{
 		"add memory":      {"CONFIG SET maxmemory 100mb"},
 		"drain":           {"XREADGROUP GROUP g c NOACK STREAMS other >"},
-		"XTRIM":           {"XTRIM {q}:dead MAXLEN 0"},
-		"`DEL":            {"DEL {q}:dead"},
+		"XTRIM":           {"XTRIM {q}:dead MAXLEN 0 ACKED"},
 		"XREDRIVE":        {"XREDRIVE {q}:dead"},
 		"MAXDELIVER":      {"XGROUP CFGSET q g MAXDELIVER 5"},
-		"XACKDEL":         {"XGROUP DUE q g", "XACKDEL q g IDS 1 1-40"},
-		"XDEL":            {"XDEL q 1-40"},
+		"XACKDEL":         {"XGROUP DUE q g", "XACKDEL q g ACKED IDS 1 1-40"},
 		"streamd redrive": nil,
 	} {
-		t.Run(strings.Trim(advice, "`"), func(t *testing.T) {
+		t.Run(advice, func(t *testing.T) {
 			t.Parallel()
 			s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM VISIBILITY 1h MAXDELIVER 1",
 				"XGROUP CREATE other g 0 MKSTREAM", "XCFGSET other KEEP 0")
@@ -119,4 +118,28 @@ func TestAdviceFreesWaitingLetters(t *testing.T) {
 	s.awaitStatus(finding+", because their DLQ cannot take them: 1", true)
 	s.send("XGROUP CFGSET q g DLQ other")
 	s.awaitStatus(finding, false)
+}
+
+// TestAdviceSparesOtherGroups sends each deletion that the finding dead-letters prints.
+func TestAdviceSparesOtherGroups(t *testing.T) {
+	const finding = "dead letters wait in their groups"
+	s := newDefinedServer(t, "XGROUP CREATE q g 0 MKSTREAM RETRY yes", "XGROUP CREATE q second 0",
+		"XGROUP CREATE {q}:dead second 0 MKSTREAM")
+	s.addLarge("q", 3)
+	s.send("XREADGROUP GROUP g c STREAMS q >", "XNACK q g FATAL IDS 1 1-0",
+		"CONFIG SET maxmemory 1", "XNACK q g FATAL IDS 1 1-1")
+	s.awaitStatus(finding+", because memory is short", true)
+	_, out, _ := streamd("status", "--addr", s.Addr)
+	_, advice, _ := strings.Cut(strings.Join(strings.Fields(out), " "), finding)
+	names := strings.NewReplacer("key", "q", "group", "g", "dlq", "{q}:dead", "id", "1-1")
+	for _, command := range regexp.MustCompile("`((?:XACKDEL|XDEL|XTRIM|DEL) .*?)`").FindAllStringSubmatch(advice, -1) {
+		s.send(names.Replace(command[1]))
+	}
+	s.awaitStatus(finding, false)
+	for key, want := range map[string]int{"q": 3, "{q}:dead": 1} {
+		v, err := s.Do("XREADGROUP", "GROUP", "second", "c", "STREAMS", key, ">")
+		if got := strings.Count(v.String(), `["f", `); err != nil || got != want {
+			t.Errorf("the second group of %s gets %d of %d messages: %v", key, got, want, err)
+		}
+	}
 }

@@ -137,7 +137,8 @@ var actions = map[string]*action{
 		input: input{"keep", "Keep the newest"},
 		label: "Trim", words: fixed(func(f form) []string { return []string{"XTRIM", f.key(), "MAXLEN", f.typed("keep")} }),
 		warns: func(f form) string {
-			return "This deletes all but the newest " + f.typed("keep") + " messages of " + f.name("key") + "."
+			return "This deletes all but the newest " + f.typed("keep") + " messages of " + f.name("key") + ". " +
+				"All groups lose them, even if they are unread or pending."
 		},
 		done: reports("Deleted %s.", "message"),
 	},
@@ -168,8 +169,11 @@ var actions = map[string]*action{
 	},
 	"delete": {
 		label: "Delete", selects: true, words: fixed(func(f form) []string { return append([]string{"XDEL", f.key()}, f.ids()...) }),
-		warns: func(f form) string { return "This deletes " + f.many("message") + " of " + f.name("key") + "." },
-		done:  reports("Deleted %s.", "message"),
+		warns: func(f form) string {
+			return "This deletes " + f.many("message") + " of " + f.name("key") + ". " +
+				"All groups lose a deleted message, even if it is unread or pending."
+		},
+		done: reports("Deleted %s.", "message"),
 	},
 	"give-back": {
 		label: "Give back", selects: true,

@@ -70,8 +70,9 @@ func checkDeadLetters(s *server, found report) {
 		found(fmt.Sprintf("dead letters wait in their groups, because memory is short: %d", waiting),
 			"`streamd queues` names the groups. Retry the letters with `streamd redrive key`, or those that were not "+
 				"FATAL with a higher `XGROUP CFGSET key group MAXDELIVER n`. Or make room: add memory, let workers drain "+
-				"queues that have KEEP, or send `XREDRIVE dlq`, `XTRIM dlq MAXLEN 0` or `DEL dlq`. Or delete the ids "+
-				"in `XGROUP DUE key group` that show -1, with `XACKDEL key group IDS 1 id` or `XDEL key id`")
+				"queues that have KEEP, or send `XREDRIVE dlq`. If no other group has letters in the DLQ, "+
+				"`XTRIM dlq MAXLEN 0 ACKED` makes room too. Or drop the ids in `XGROUP DUE key group` that show -1, "+
+				"with `XACKDEL key group ACKED IDS 1 id`. Avoid `XDEL` and `DEL`: other groups would lose messages")
 	default:
 		found(fmt.Sprintf("dead letters wait in their groups, because their DLQ cannot take them: %d", waiting),
 			"`streamd queues` names the groups, and the server's log the cause. Remove it, "+
