@@ -36,12 +36,11 @@ contents:
     file_info: {mode: 0640}
     packager: rpm
   # postinstall copies this file. If it were a conffile, each change of ours would stop an upgrade
-  # with a question, and one answer would discard the password.
+  # with a question, and one answer would discard the password. The .rpm has it as a spare copy.
   - src: ${WORK}/streamd.conf
     expand: true
     dst: /usr/share/streamd/streamd.conf
     file_info: {mode: 0644}
-    packager: deb
   - src: ${WORK}/streamd.1.gz
     expand: true
     dst: /usr/share/man/man1/streamd.1.gz

@@ -142,7 +142,28 @@ func TestDebianPackage(t *testing.T) {
 	prints(t, b, unitState, "stopped masked")
 }
 
-// TestDebianChecklist follows the production checklist under the real unit.
+// TestDebianConfigurationFile: the service may replace its file with a link, which must not make it
+// the owner of another file.
+func TestDebianConfigurationFile(t *testing.T) {
+	t.Parallel()
+	b := startDebian(t)
+	b.Run(t, installDeb+"; redis-cli -e xadd s '*' a 1")
+	b.Run(t, "install -m 644 /etc/streamd/streamd.conf /etc/linked; ln -sf /etc/linked /etc/streamd/streamd.conf")
+	b.Run(t, installDeb)
+	prints(t, b, "stat -c %U /etc/linked; redis-cli xlen s", "root\n1")
+
+	out := b.Run(t, "rm /etc/streamd/streamd.conf; "+installDeb)
+	advice := regexp.MustCompile(`(?m)^  install .*`).FindString(out)
+	if advice == "" {
+		t.Fatalf("no command brings the file back:\n%s", out)
+	}
+	prints(t, b, advice+"; systemctl restart streamd; redis-cli -e config rewrite; redis-cli xlen s", "OK\n1")
+
+	b.Run(t, "dpkg --purge streamd; mkdir -p /etc/streamd; ln -s /mnt/later /etc/streamd/streamd.conf; "+installDeb)
+	prints(t, b, "readlink /etc/streamd/streamd.conf", "/mnt/later")
+}
+
+// TestDebianChecklist follows the production checklist under the real unit, and then recovers.
 func TestDebianChecklist(t *testing.T) {
 	t.Parallel()
 	b := startDebian(t)
@@ -154,6 +175,16 @@ func TestDebianChecklist(t *testing.T) {
 	prints(t, b, login+"redis-cli config get appendfsync", "appendfsync\nalways")
 	b.Run(t, login+"redis-cli -e xadd drill '*' a 1")
 	b.Until(t, "streamd backup verify /backup/orders --max-age 10m")
+
+	moment := b.Run(t, "date +%s%3N")
+	b.Run(t, login+"redis-cli -e del drill")
+	_, page, _ := strings.Cut(todaysFile(t, "docs/restore.md"), "## Point-in-time recovery")
+	page, _, _ = strings.Cut(strings.ReplaceAll(page, "14:02", moment), "\n#")
+	b.Run(t, strings.Join(regexp.MustCompile(`(?m)^    .*`).FindAllString(page, -1), "\n"))
+	b.Reboot(t)
+	b.Until(t, login+"redis-cli info backup | grep backup_state:ok")
+	prints(t, b, login+"redis-cli xlen drill; redis-cli config get appendfsync", "1\nappendfsync\nalways")
+	mentions(t, b, "streamd restore /backup/orders /tmp/again", "1 entry")
 }
 
 func TestDebianUpgrade(t *testing.T) {
