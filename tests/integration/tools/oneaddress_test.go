@@ -110,6 +110,7 @@ func TestToolsAtOneAddress(t *testing.T) {
 				}
 			}
 			others := kit.Without(c.Nodes, master)
+			c.AwaitReady()
 			g.run(0, "PONG", "ping -u @")
 			g.run(0, "3, all online", "status -u @")
 			g.run(1, needsNodes, "cluster remove -u @", nodeID(others[0]))

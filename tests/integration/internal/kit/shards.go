@@ -52,6 +52,15 @@ func (c *Trio) Spread(shards int) {
 	c.T.Fatalf("the leaders are not spread: %s\n%s", picture, c.Nodes[0].Log)
 }
 
+// AwaitReady waits until all nodes are ready. A node that has handed over a shard is not, until it
+// has asked the new leader how far behind it is.
+func (c *Trio) AwaitReady() {
+	c.T.Helper()
+	for _, p := range c.Nodes {
+		p.Eventually("ready:1", "INFO", "health")
+	}
+}
+
 // SameAll waits until all nodes have the same state of all shards.
 func (c *Trio) SameAll() {
 	c.T.Helper()
