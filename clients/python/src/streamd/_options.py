@@ -13,7 +13,7 @@ from ._values import Duration, milliseconds, nonempty, whole
 class WorkOptions(TypedDict, total=False):
     concurrency: int
     """So many handlers run at once. The default is 1."""
-    keep: Duration | Literal["forever"]
+    keep: Duration | Literal["forever"] | None
     """The stream deletes finished messages after so long. A longer KEEP stays if it has other groups."""
     lower_priority: Sequence[str]
     """More streams for the same slots. Each is read only while those before it have nothing."""
