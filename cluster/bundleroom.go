@@ -7,6 +7,11 @@ var errNoRoom = errors.New("less than half of stream-disk-reserve is free: free 
 // noRoom reports whether this node's disk has reached its reserve.
 func (n *Node) noRoom() bool { return n.options.Bundles != nil && n.options.Bundles.Full() }
 
+func (n *Node) crowded() bool {
+	b := n.options.Bundles
+	return b != nil && b.Crowded != nil && b.Crowded()
+}
+
 // diskReady returns an error if the log is short of space, or if bundles cannot be written. Another
 // node should lead then.
 func (n *Node) diskReady() error {

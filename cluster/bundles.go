@@ -34,6 +34,8 @@ type BundleOptions struct {
 	Full, Scarce func() bool
 	// Tight reports whether the disk has no room to keep the log for other nodes. It must not block.
 	Tight func() bool
+	// Crowded reports whether the disk takes additions only if as much data goes. It must not block.
+	Crowded func() bool
 }
 
 // bundledShard manages the bundles of one shard on this node.

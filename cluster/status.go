@@ -148,6 +148,7 @@ func (n *Node) status() nodeStatus {
 	if b := n.options.Bundles; b != nil {
 		s.NoRoom, s.Damaged = b.Full(), b.Store.Stats().Damaged > 0
 	}
+	s.Crowded = n.crowded()
 	s.Vitals = n.monitor.vitals()
 	s.Full = s.Vitals.DiskWait >= stalledAfter || n.diskReady() != nil
 	s.LeaderZone = n.options.LeaderZone()

@@ -120,6 +120,7 @@ func (n *Node) look() *View {
 		if p := n.watch.peers[m.ID]; p != nil {
 			nv.Asked, nv.Heard, nv.RTT = p.askedAt, p.heardAt, p.rtt
 			nv.SentinelPort, nv.NoRoom = p.status.SentinelPort, p.status.NoRoom
+			nv.Crowded = p.status.Crowded
 			nv.Outrun = gaveUpOn(n, m.ID)
 			nv.Users, nv.Report = p.status.Users, p.report
 			nv.SyncTime = p.status.Vitals.Sync.Median
@@ -139,6 +140,7 @@ func (n *Node) look() *View {
 		}
 		if m.ID == n.identity.NodeID && n.groups[metaGroup].Load() != nil { // the log is open
 			nv.LogBytes, nv.NoRoom = n.logs.Size(), n.noRoom()
+			nv.Crowded = n.crowded()
 			nv.Users = n.ownUsers()
 			nv.SyncTime = own.Sync.Median
 			nv.Room = *n.room.Load()
@@ -246,7 +248,7 @@ func (v *View) same(o *View) bool {
 	return v.Current == o.Current && v.Epoch == o.Epoch && v.Level == o.Level && v.Healthy == o.Healthy && v.Cluster == o.Cluster && v.Meta.same(&o.Meta) &&
 		v.Split == o.Split && slices.EqualFunc(v.Nodes, o.Nodes, func(a, b NodeView) bool {
 		return a.Member == b.Member && a.Health == b.Health && a.Level == b.Level && a.Connected == b.Connected &&
-			a.SentinelPort == b.SentinelPort && a.NoRoom == b.NoRoom && a.WrongClock == b.WrongClock &&
+			a.SentinelPort == b.SentinelPort && a.NoRoom == b.NoRoom && a.Crowded == b.Crowded && a.WrongClock == b.WrongClock &&
 			a.Room.MemoryLimit == b.Room.MemoryLimit && a.Outrun == b.Outrun && a.LeaderZone == b.LeaderZone
 	}) &&
 		slices.EqualFunc(v.Shards, o.Shards, func(a, b ShardView) bool { return a.same(&b) })

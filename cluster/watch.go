@@ -35,6 +35,7 @@ type nodeStatus struct {
 	Users facts.NodeUsers `json:"users,omitzero"`
 
 	NoRoom  bool `json:"noRoom,omitempty"`  // its disk has reached the reserve
+	Crowded bool `json:"crowded,omitempty"` // its disk takes additions only if as much data goes
 	Damaged bool `json:"damaged,omitempty"` // it looks for a good copy of a bundle
 
 	SplitWaits string `json:"splitWaits,omitempty"` // what its next step in a split waits for

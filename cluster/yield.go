@@ -19,10 +19,11 @@ func (v *View) yields(group uint16, id string) error {
 	}
 	// A leader without room refuses writes, while one with a wrong clock uses the majority's time.
 	// So room comes first, unless the shard refuses writes with any leader.
+	// Among crowded disks, each reaches its reserve now and then, and still takes paid writes.
 	roomCounts := !v.LacksRoom(shard)
 	handicap := func(n *NodeView) (rank int, why error) {
 		switch {
-		case n.NoRoom && roomCounts:
+		case roomCounts && (n.NoRoom || n.Crowded && node.NoRoom && node.Crowded):
 			return 2, errAtReserve
 		case n.WrongClock:
 			return 1, errWrongClock

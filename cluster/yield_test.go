@@ -19,6 +19,10 @@ func TestYields(t *testing.T) {
 		"clock drain dead": nil,
 		"clock":            nil,
 		"ok full clock":    nil,
+
+		"paid crowded crowded": nil,
+		"paid crowded ok":      errAtReserve,
+		"full crowded crowded": errAtReserve,
 	} {
 		v, shard := &View{}, ShardView{}
 		for i, state := range strings.Fields(nodes) {
@@ -27,6 +31,8 @@ func TestYields(t *testing.T) {
 				m.State = StateDraining
 			}
 			contact := facts.Contact{Connected: state != "dead", NoRoom: state == "full", WrongClock: state == "clock"}
+			contact.NoRoom = contact.NoRoom || state == "paid"
+			contact.Crowded = state == "paid" || state == "crowded"
 			v.Nodes = append(v.Nodes, NodeView{m, contact})
 			shard.Replicas = append(shard.Replicas, ReplicaView{Node: m.ID, Votes: true, Placed: true})
 			shard.Leader = m.ID

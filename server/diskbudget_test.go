@@ -58,12 +58,3 @@ func TestReserveWithoutBundles(t *testing.T) {
 	d.do("XREADGROUP GROUP g c COUNT 1 STREAMS s >", "XACK s g 1-0", "XTRIM s MAXLEN 1")
 	d.until("writes are taken again", d.takesWrites)
 }
-
-func TestFinishedEntriesMakeRoomForSnapshots(t *testing.T) {
-	d := onFillingDisk(t)
-	d.do("CONFIG SET stream-disk-reserve 0", "XCFGSET s KEEP 1d", "XREADGROUP GROUP g c NOACK STREAMS s >")
-	length := d.do("XLEN s")
-	d.leaveFree(10 << 20)
-	d.do("CONFIG SET stream-disk-reserve auto")
-	d.until("finished entries make room", func() bool { return d.do("XLEN s") != length && d.takesWrites() })
-}

@@ -157,7 +157,7 @@ func (m *member) open(ctx context.Context) error {
 	}
 	o.Bundles = &cluster.BundleOptions{
 		Store: s.bundles, Named: machine.SnapshotBundles, Full: s.executor.DiskFull, Scarce: s.executor.DiskScarce,
-		Tight: s.diskTight.Load,
+		Tight: s.diskTight.Load, Crowded: s.executor.DiskCrowded,
 	}
 	o.MemoryExhausted = s.executor.Memory().Exhausted
 	o.Purge = &s.directory

@@ -48,8 +48,9 @@ type Contact struct {
 	Links      []peer.LinkView // connections between this node and the peer
 	Reconnects int64           // how often this node had to reconnect to the peer
 
-	NoRoom bool // the node's disk has reached the reserve
-	Outrun bool // this node has no disk space for the log that the peer needs to catch up
+	NoRoom  bool // the node's disk has reached the reserve
+	Crowded bool // the node's disk takes additions only if as much data goes
+	Outrun  bool // this node has no disk space for the log that the peer needs to catch up
 
 	SyncTime  time.Duration // median of the recent syncs of the node's log; 0: unknown
 	DiskLost  time.Duration // how long the node's disk has hung within HangWindow

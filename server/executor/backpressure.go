@@ -171,6 +171,19 @@ func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
 	return true
 }
 
+// awaitsPayment parks an addition that outruns the finished entries which make room for it on disk,
+// and reports whether it did.
+func (b *backPressure) awaitsPayment(c *call, cost int) bool {
+	if c.spec.Work != room.Additions && !addsEntries(c.spec) || c.s.InProcess || c.s.Task != 0 {
+		return false
+	}
+	admitted := b.shedding.disk.payment.Admit(cost)
+	if !admitted && b.tasks.waitUntil(c, b.clock.uptime+snapshotPoll) {
+		b.sooner()
+	}
+	return !admitted
+}
+
 // delaysPiece reports whether the next piece of a long command has to wait for a snapshot, or for
 // entries to move to disk.
 func (b *backPressure) delaysPiece(spec *command.Spec) bool {
@@ -180,9 +193,9 @@ func (b *backPressure) delaysPiece(spec *command.Spec) bool {
 }
 
 // startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait
-// for the last snapshot: on a busy machine they would share that priority.
+// for the last snapshot: on a busy machine they would share that priority. Nor can a tight disk wait.
 func (b *backPressure) startSnapshot(write func()) {
-	if b.memory.TakeBraked() {
+	if b.memory.TakeBraked() || b.spill.Stage() >= room.Tight {
 		go write()
 		return
 	}

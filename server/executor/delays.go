@@ -14,6 +14,7 @@ const (
 	delayDisk                        // blocks that are being loaded
 	delaySieve                       // readers with filters that lag behind the client
 	delaySnapshot                    // a snapshot that the client outruns
+	delayPayment                     // disk space that finished entries have yet to free
 	delayStage                       // large arguments that go to the log's file first
 	delayWhole                       // replicas that a read of all shards needs up to date
 )
@@ -43,6 +44,9 @@ func (ex *Executor) activeDelays(c *call, cost int) (active delays) {
 	if ex.memory.Brakes() || ex.memory.NearFull() {
 		active |= delaySnapshot
 	}
+	if ex.shedding.disk.payment.Brakes() {
+		active |= delayPayment
+	}
 	if cost >= stagedCommand {
 		active |= delayStage
 	}
@@ -71,6 +75,8 @@ func (ex *Executor) delayed(c *call, cost int, active delays) (waits bool) {
 			waits = ex.sieves.outrunsReaders(c)
 		case delaySnapshot:
 			waits = ex.pressure.awaitsSnapshot(c, cost)
+		case delayPayment:
+			waits = ex.pressure.awaitsPayment(c, cost)
 		case delayStage:
 			waits = c.spec.Flags&command.Write != 0 && ex.mustStage(c)
 		case delayWhole:

@@ -38,6 +38,7 @@
 //	diskReads          loads the blocks of bundles that a command or other work needs
 //	backPressure       delays or refuses writes that outrun memory, the disk or a snapshot
 //	shedding           deletes finished entries and history early when room is short
+//	diskShedding       the part of shedding that pays for additions on a crowded disk
 //	splits, slotRules  split shards; enforce the slot rules and find stray keys
 //
 // The gate asks once for each command which features may delay it. The answer is derived from their

@@ -5,6 +5,7 @@ import (
 
 	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
@@ -27,14 +28,15 @@ const (
 
 // timedWork is the part of the executor that makes the changes that are due in streams.
 type timedWork struct {
-	host   timedHost
-	clock  *batchClock
-	meter  *budget.Meter
-	memory *memwatch.Watch
-	tasks  *tasks
-	parked *parking
-	disk   *diskReads
-	expiry *expiry
+	host    timedHost
+	clock   *batchClock
+	meter   *budget.Meter
+	memory  *memwatch.Watch
+	payment *room.Payment
+	tasks   *tasks
+	parked  *parking
+	disk    *diskReads
+	expiry  *expiry
 
 	behind      bool          // some tasks wait for changes that are due in their streams
 	caughtUp    int64         // steps of timed work that the gate has done since the last tick
@@ -129,10 +131,21 @@ func (tw *timedWork) streamDue(sh *shard.Shard, db int, key []byte, steps int) (
 	sh.Machine.BeginWork(machine.WorkStream, db, key)
 	defer sh.Machine.EndWork()
 	waiting, outOfMemory := tw.dueArgs(sh, db, key)
+	if sh.Shed != nil { // an op that had to wait for blocks sheds at any later attempt
+		before := dataBytes(sh, db, key)
+		defer func() { tw.payment.Paid(max(before-dataBytes(sh, db, key), 0)) }()
+	}
 	if tw.disk.hasBundles(sh) {
 		return tw.disk.runDue(sh, db, key, waiting, outOfMemory, steps)
 	}
 	return sh.StreamDueWithin(db, key, waiting, outOfMemory, steps, tw.clock.nowMS)
+}
+
+func dataBytes(sh *shard.Shard, db int, key []byte) int64 {
+	if o := sh.Machine.StreamAt(db, key); o != nil {
+		return o.Stream.DataBytes()
+	}
+	return 0
 }
 
 // awaitsMemory puts off the timed work of a stream if its dead letters would take the last memory
@@ -165,5 +178,9 @@ func (tw *timedWork) dueArgs(sh *shard.Shard, db int, key []byte) (waiting [][]b
 			}
 		}
 	}
-	return waiting, streams.HasSchedules(sh.Machine, db, key) && tw.memory.Refuses(sh.Machine, db) != nil
+	if !streams.HasSchedules(sh.Machine, db, key) {
+		return waiting, false
+	}
+	tw.payment.Arrives(room.Additions)
+	return waiting, tw.memory.Refuses(sh.Machine, db) != nil
 }

@@ -155,6 +155,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.DenyOOM != 0 {
+		ex.shedding.disk.payment.Arrives(spec.Work)
 		if err := ex.pressure.roomToAdd(c, spec); err != nil && (!lacksMemory(err) || !ex.pressure.drains(c)) {
 			return err
 		}

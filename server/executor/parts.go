@@ -67,11 +67,12 @@ func (ex *Executor) makeParts() {
 	ex.turns = pieceScheduler{sooner: o.Sooner}
 	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, timed: &ex.timed}
 	ex.timed = timedWork{
-		host: h, clock: clock, meter: &ex.meter, memory: ex.memory,
+		host: h, clock: clock, meter: &ex.meter, memory: ex.memory, payment: &ex.shedding.disk.payment,
 		tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, expiry: &ex.expiry,
 	}
 	ex.shedding = shedding{
 		timed: &ex.timed, memory: ex.memory, spill: ex.spill, surveys: map[shortage]*spareSurvey{},
+		disk:  diskShedding{timed: &ex.timed},
 		early: earlyDeletions{node: node, logger: o.Logger},
 	}
 	ex.sieves = sieves{host: h, meter: &ex.meter, tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, sooner: o.Sooner}
@@ -96,6 +97,7 @@ func (ex *Executor) makeDiskParts() {
 	ex.spill = spill.New(h, spill.Options{
 		Store: o.Bundles, Settings: node.Settings, Logger: o.Logger, Workers: ex.workers, Memory: ex.memory, Saver: ex.saver,
 		MemoryLimit: o.MemoryLimit, FreeSpace: o.FreeSpace, Sooner: o.Sooner, Replicated: o.Replicated, Tight: o.DiskTight,
+		Payment: &ex.shedding.disk.payment,
 	})
 	ex.pressure = backPressure{
 		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory, shedding: &ex.shedding,
@@ -117,6 +119,10 @@ func (ex *Executor) Spiller() *spill.Spiller { return ex.spill }
 
 // DiskFull reports whether this node has reached its disk reserve. It is safe without the lock.
 func (ex *Executor) DiskFull() bool { return ex.spill.Full() }
+
+// DiskCrowded reports whether this node's disk takes additions only if as much data goes. It is safe
+// without the lock.
+func (ex *Executor) DiskCrowded() bool { return ex.shedding.disk.crowded.Load() }
 
 // DiskScarce is like DiskFull, for half of the reserve.
 func (ex *Executor) DiskScarce() bool { return ex.spill.Scarce() }
@@ -244,6 +250,11 @@ func (h partHost) Crowd(sh *shard.Shard) int {
 func (h partHost) PeersLackRoom(sh *shard.Shard) bool {
 	t := h.ex.node.Topology.Load()
 	return t != nil && sh.At < len(t.Shards) && t.Shards[sh.At].NoRoom
+}
+
+func (h partHost) PeersCrowded(sh *shard.Shard) bool {
+	t := h.ex.node.Topology.Load()
+	return t != nil && sh.At < len(t.Shards) && sh.Leads() && needsCrowdedDisk(t, sh.At)
 }
 
 func (h partHost) Rewrite(sh *shard.Shard, op *machine.Op) (done bool) {

@@ -112,6 +112,7 @@ func (r replica) Commit(ops []byte) (err error) {
 	}
 	for job := (*coldread.Job)(nil); ; job.Load(r.ex.workers.Context()) {
 		r.batch(func() {
+			r.ex.ticks.stir() // the ticks watch the disk
 			ruled := r.sh.Machine.SlotRules()
 			err = r.ex.disk.replay(r.sh, ops, &job)
 			if errors.Is(err, journal.ErrNoMemory) {

@@ -10,6 +10,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/script"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -213,6 +214,7 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 	case f&script.NoWrites == 0 && spec.Flags&command.ReadOnly != 0:
 		return errScriptRO
 	case f&(script.NoWrites|script.AllowOOM) == 0:
+		ex.shedding.disk.payment.Arrives(room.Additions)
 		if err := ex.memory.Refuses(ex.shards[0].Machine, 0); err == resp.ErrOOM {
 			return errScriptOOM
 		} else if err != nil {
@@ -296,6 +298,7 @@ func (r *runningScript) admit(args [][]byte) (*command.Spec, error) {
 	if r.readOnly && !r.tried && (writes || spec.Traits.Has(command.Publishes)) {
 		return spec, errCallRO
 	}
+	ex.shedding.disk.payment.Arrives(spec.Work)
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
 		if err := ex.pressure.roomToAdd(r.c, spec); err != nil {
 			ex.pressure.noteRefusal(spec, err)

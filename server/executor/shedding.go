@@ -1,8 +1,6 @@
 package executor
 
 import (
-	"time"
-
 	"github.com/streamd/streamd/server/internal/budget"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
@@ -20,8 +18,6 @@ const (
 	// Memory is checked after commands have brought lookBytes. Each counts as at least commandBytes.
 	lookBytes    = 64 << 10
 	commandBytes = 1 << 10
-	// diskShedEvery is how long the files of shed entries get to disappear before more are shed.
-	diskShedEvery = 2 * time.Second
 )
 
 // shedding is the part of the executor that deletes spare data (machine/spare.go) before a write
@@ -36,11 +32,7 @@ type shedding struct {
 	addedBytes int  // since memory was last checked
 	surveys    map[shortage]*spareSurvey
 	early      earlyDeletions
-
-	diskBytes int64         // bytes of bundles that are still to be shed
-	diskAt    time.Duration // uptime from which diskBytes is renewed
-
-	snapshotBytes int64 // bytes in memory that are still to be shed, so that snapshots fit the disk
+	disk       diskShedding
 }
 
 // shortage says which spare data has to go.
@@ -52,23 +44,15 @@ type shortage struct {
 	urgent bool
 }
 
-// review runs at each periodic tick.
-func (s *shedding) review() {
+// review runs at each periodic tick. saving says that a snapshot is being written.
+func (s *shedding) review(saving bool) {
 	s.active = false
 	for _, sh := range s.timed.host.Shards() {
 		s.active = s.active || numSpare(sh) > 0
 		s.early.add(streams.TakeEarlyDeletions(sh.Machine))
 	}
 	s.early.log(s.timed.clock.uptime)
-	wanted, resident := s.spill.ExcessFinished()
-	s.snapshotBytes = resident
-	uptime := s.timed.clock.uptime
-	if wanted == 0 {
-		s.diskBytes = 0
-	} else if uptime >= s.diskAt {
-		s.diskBytes = wanted
-		s.diskAt = uptime + diskShedEvery
-	}
+	s.disk.review(saving)
 	s.behind = s.active
 }
 
@@ -113,16 +97,15 @@ func (s *shedding) shortage(refuses bool) shortage {
 func (s *shedding) run(refuses bool) (more bool) {
 	for turn := s.timed.meter.Begin(); !turn.Over(); {
 		survey, largest := s.choose(s.shortage(refuses))
-		if survey == nil && s.diskBytes > 0 {
-			survey, largest = s.choose(shortage{bundled: true, urgent: true})
-		}
-		if survey == nil && s.snapshotBytes > 0 {
-			survey, largest = s.choose(shortage{resident: true, urgent: true})
+		bytes := s.memory.Most() / shedShare
+		if due := s.disk.payment.Due(); survey == nil && due > 0 {
+			survey, largest = s.disk.choose()
+			bytes = min(bytes, due)
 		}
 		if survey == nil {
 			return false
 		}
-		if largest.shard != nil && !s.shed(survey, largest) {
+		if largest.shard != nil && !s.shed(survey, largest, max(bytes, minShedBytes)) {
 			return refuses // the end of the load resumes the work
 		}
 	}
@@ -149,20 +132,14 @@ func (s *shedding) choose(need shortage) (*spareSurvey, spareStream) {
 func (s *shedding) slightBytes() int64 { return max(s.memory.Most()/slightShare, 2*minShedBytes) }
 
 // shed proposes one op for a stream. It reports false if the op has to wait for blocks from disk.
-func (s *shedding) shed(survey *spareSurvey, x spareStream) bool {
+func (s *shedding) shed(survey *spareSurvey, x spareStream, bytes int64) bool {
 	sh, key := x.shard, []byte(x.key)
-	bytes := max(s.memory.Most()/shedShare, minShedBytes)
-	if s.snapshotBytes > 0 {
-		bytes = max(min(bytes, s.snapshotBytes), minShedBytes)
-	}
-	inMemory := sh.Machine.SizeBytes()
 	sh.Shed = &shard.Shedding{DB: x.db, Key: x.key}
 	if x.finished {
 		sh.Shed.FinishedBytes = bytes
 	} else {
 		sh.Shed.HistoryBytes = bytes
 	}
-	onDisk := sh.Machine.StreamAt(x.db, key).Stream.DiskBytes()
 	author := s.timed.host.SwapAuthor(nil)
 	s.timed.absorbClockJump()
 	more := s.timed.streamDue(sh, x.db, key, budget.TurnSteps)
@@ -170,11 +147,8 @@ func (s *shedding) shed(survey *spareSurvey, x spareStream) bool {
 	if s.timed.disk.loadingDue(sh, x.db, key) != nil {
 		return false
 	}
-	o := sh.Machine.StreamAt(x.db, key)
-	s.snapshotBytes -= max(inMemory-sh.Machine.SizeBytes(), 0)
-	s.diskBytes -= max(onDisk-o.Stream.DiskBytes(), 0)
 	if sh.Shed != nil && !more { // the stream's timed work is paused, so no command must wait for it
-		o.UnlistSpare()
+		sh.Machine.StreamAt(x.db, key).UnlistSpare()
 		survey.largest = spareStream{}
 	}
 	sh.Shed = nil

@@ -152,7 +152,7 @@ func (ex *Executor) periodic(second bool) {
 	ex.watchMemory()
 	ex.spill.Review()
 	ex.spill.SaveEarly()
-	ex.shedding.review()
+	ex.shedding.review(ex.saver.Running() != nil)
 	ex.expiry.expireSome()
 	if second {
 		ex.closeIdle()

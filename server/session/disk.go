@@ -16,6 +16,7 @@ type DiskStatus struct {
 	ReserveBytes       int64 // stream-disk-reserve in force
 	ExcessBytes        int64 // by how much a snapshot exceeds a third of the space for snapshots and log
 	Full               bool  // the reserve refuses commands
+	SnapshotFits       bool  // the disk has room for the next snapshot
 
 	Reads, Damaged, Healed, Stalls, WriteErrors int64
 

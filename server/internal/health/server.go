@@ -65,6 +65,15 @@ func checkReady(s *server, found report) {
 	}
 }
 
+// spareBytes estimates the finished entries in memory that can pay for additions.
+func (s *server) spareBytes() int64 {
+	var f streams.FinishedMemory
+	for _, m := range s.Machines {
+		f.Sample(m, max(sampledStreams/len(s.Machines), leastSample), s.now.UnixMilli())
+	}
+	return f.SpareBytes
+}
+
 func checkDisk(s *server, found report) {
 	const advice = "enlarge the disk. Or see with `streamd queues --finished` what the option KEEP can free, and then " +
 		"send `BGREWRITEAOF`. `XTRIM` deletes unread jobs too, unless it has `ACKED`"
@@ -78,7 +87,7 @@ func checkDisk(s *server, found report) {
 			advice+". If workers of Celery or BullMQ get OOM, enlarge the disk and restart them")
 	case s.Disk != nil && room < min(s.env.DiskSizeBytes/10, ampleBytes):
 		found(fmt.Sprintf("%d MiB are left until %s", room>>20, limit), advice)
-	case s.disk.ExcessBytes > 0:
+	case s.disk.ExcessBytes > 0 && (!s.disk.SnapshotFits || s.disk.ExcessBytes > s.spareBytes()):
 		found("a snapshot takes over a third of the disk space, so a later one may not fit", advice)
 	}
 	if t := s.Topology.Load(); t != nil {

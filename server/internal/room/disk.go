@@ -15,6 +15,7 @@ type Files struct {
 	Next      int64 // estimate of their next snapshots
 	growth    int64 // of the snapshots that will be larger
 	overlap   int64 // the most that exists twice while a snapshot replaces another
+	largest   int64 // of the next snapshots
 }
 
 // AddShard counts a shard by the sizes of its snapshot and of its state in memory. Log must be set.
@@ -27,6 +28,7 @@ func (f *Files) AddShard(snapshot, state, least int64) {
 	f.Next += kept + growth
 	f.growth += growth
 	f.overlap = max(f.overlap, kept)
+	f.largest = max(f.largest, kept+growth)
 }
 
 // Usable returns the free space plus the node's own files, which is less than the volume if others
@@ -49,14 +51,12 @@ func (f *Files) Disk() Disk {
 // snapshot, the next one and a log of their size.
 func (f *Files) Excess() int64 { return max(f.Next-(f.Usable()-f.Bundles)/3, 0) }
 
-// ExcessFinished returns how many bytes of finished entries should go. A node keeps them within a
-// quarter of the space, because it also has a log before its snapshot. A Lenient disk keeps more, but
-// no more than its next snapshot has room for.
-func (f *Files) ExcessFinished(d Disk) int64 {
-	if d.Lenient {
-		return max(f.Next-f.Usable()/16*5, d.Snapshot+d.Margin/4-d.Free, 0)
-	}
-	return max(f.Next-f.Usable()/4, 0)
+// AfterSnapshots returns the files once the next snapshots have freed the log, and so many bytes of
+// unused bundles.
+func (f *Files) AfterSnapshots(unused int64) Files {
+	after := Files{Bundles: f.Bundles - unused, Snapshots: f.Next, Next: f.Next, overlap: f.largest, largest: f.largest}
+	after.Free = f.Usable() - after.Usable()
+	return after
 }
 
 // Disk has the measurements of the disk of a node, in bytes.

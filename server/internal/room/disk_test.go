@@ -64,23 +64,3 @@ func TestLenientDiskKeepsRoomForEachJob(t *testing.T) {
 		}
 	}
 }
-
-func TestExcessFinished(t *testing.T) {
-	for name, c := range map[string]struct {
-		lenient          bool
-		log, state, want int64
-	}{
-		"a node":                  {false, 200, 480, 80},
-		"a single server":         {true, 200, 480, 0},
-		"a large state":           {true, 200, 600, 100},
-		"after a drained backlog": {true, 900, 480, 230},
-	} {
-		f := Files{Free: 1200 - c.log, Log: c.log}
-		f.AddShard(400, c.state, 0)
-		d := f.Disk()
-		d.Lenient = c.lenient
-		if got := f.ExcessFinished(d); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
-		}
-	}
-}

@@ -51,7 +51,7 @@ var rules = [...]struct{ memoryBounds, memoryStops, diskStops Stage }{
 	Changes:    {never, never, Critical},
 	Acks:       {never, never, never},
 	Deletions:  {never, never, never},
-	Finished:   {never, Crowded, Crowded},
+	Finished:   {never, Crowded, never}, // for the disk, see Payment
 	History:    {never, Tight, never},
 	Replies:    {Tight, Critical, never},
 	OldLog:     {never, never, Tight},

@@ -2,10 +2,19 @@ package spill
 
 import "github.com/streamd/streamd/server/internal/room"
 
-// Programs reach a Spiller through the executor, so the methods of release 0.6.0 stay.
+// Programs reach a Spiller through the executor, so the methods of earlier releases stay.
 
 // ReserveSpent reports whether the stage is at least room.Overfull.
 func (s *Spiller) ReserveSpent() bool { return s.Stage() >= room.Overfull }
+
+// ExcessFinished returns how many bytes of finished entries should go, on a node with bundles or on
+// one without.
+func (s *Spiller) ExcessFinished() (bundled, resident int64) {
+	if s.reserve.bundled {
+		return s.options.Payment.Due(), 0
+	}
+	return 0, s.options.Payment.Due()
+}
 
 // WantedBytes returns the first result of ExcessFinished.
 func (s *Spiller) WantedBytes() int64 {

@@ -26,7 +26,6 @@ type reserve struct {
 	own       room.Disk // without regard to other nodes
 	bundled   bool      // the node has bundles
 	excess    int64     // see room.Files.Excess
-	finished  int64     // see room.Files.ExcessFinished
 	dataBytes int64     // size of the state and the bundles when the stage became room.Full
 	unseen    int64     // bytes of unwritten bundles at the check, and of arrivals and merges since
 	starved   bool      // delayed entries have waited for disk space since the last scan began
@@ -94,17 +93,9 @@ func (s *Spiller) diskBudget(files *room.Files, hasBundles bool) room.Disk {
 
 func (s *Spiller) atReserve(sh *shard.Shard) bool { return s.Full() || s.host.PeersLackRoom(sh) }
 
-// ExcessFinished returns how many bytes of finished entries should go, so that the reserve refuses no
-// write: from bundles, and from the snapshots.
-func (s *Spiller) ExcessFinished() (bundled, resident int64) {
-	switch r := &s.reserve; {
-	case room.Finished.OnDisk(r.stage) == room.Runs:
-		return 0, 0
-	case r.bundled:
-		return max(s.Reserve(), s.store.Stats().FileBytes/16), 0
-	default:
-		return 0, r.finished
-	}
+// paidFor reports whether finished entries pay for the additions to a shard that is at the reserve.
+func (s *Spiller) paidFor(sh *shard.Shard) bool {
+	return s.options.Payment.Covers() && (!s.host.PeersLackRoom(sh) || s.host.PeersCrowded(sh))
 }
 
 // Stage returns the stage of this node's disk, or of those that a shard needs for its majority.
@@ -128,11 +119,9 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	if disk.Guarded {
 		s.reserve.bytes.Store(disk.Floor())
 		s.reserve.excess = files.Excess()
-		s.reserve.finished = files.ExcessFinished(disk)
 	} else {
 		s.reserve.bytes.Store(0)
 		s.reserve.excess = 0
-		s.reserve.finished = 0
 	}
 	if s.options.Tight != nil {
 		s.options.Tight(room.OldLog.OnDisk(disk.Stage()) == room.Stops)
@@ -158,6 +147,7 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	disk.PeersFull = slices.ContainsFunc(s.host.Shards(), s.host.PeersLackRoom)
 	disk.Grown = data - r.dataBytes
 	r.stage = disk.Stage()
+	s.options.Payment.Outlook = s.outlook(files, disk)
 	if r.stage >= room.Full {
 		s.options.Memory.AlsoRefuse(s.refuses)
 	} else {
@@ -165,10 +155,26 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	}
 }
 
+// outlook completes a measurement for room.Payment.
+func (s *Spiller) outlook(files room.Files, disk room.Disk) room.Outlook {
+	after := files.AfterSnapshots(min(s.sweeps.reclaimable, files.Bundles))
+	then := s.diskBudget(&after, s.reserve.bundled)
+	then.Guarded = disk.Guarded
+	if !then.Lenient {
+		then.Free -= min(then.Margin, then.Reserve) / 2 // some log and unused bundles outlast a snapshot
+	}
+	state, unwritten := s.host.StateBytes(), s.store.PendingBytes()
+	return room.Outlook{
+		Files: files, Disk: disk, State: state, Data: state + after.Bundles + unwritten, Unwritten: unwritten,
+		Outgrown:     then.Reserve > 0 && then.Stage() >= room.Tight,
+		PeersCrowded: slices.ContainsFunc(s.host.Shards(), s.host.PeersCrowded),
+	}
+}
+
 // refuses returns the error for commands that add data to m, nil if the disks have room.
 func (s *Spiller) refuses(m *machine.Machine) error {
 	for _, sh := range s.host.Shards() {
-		if sh.Machine == m && s.atReserve(sh) {
+		if sh.Machine == m && s.atReserve(sh) && !s.paidFor(sh) {
 			return ErrReserve
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/internal/workers"
 	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
@@ -31,6 +32,8 @@ type Host interface {
 	Crowd(sh *shard.Shard) int
 	// PeersLackRoom reports whether no majority of the nodes of sh is above its disk reserve.
 	PeersLackRoom(sh *shard.Shard) bool
+	// PeersCrowded reports whether sh has a majority with room only if its data does not grow.
+	PeersCrowded(sh *shard.Shard) bool
 	// Rewrite proposes a StreamRewrite, or gives it up if a block is damaged. It returns false if
 	// it has to load blocks first, and is then called again.
 	Rewrite(sh *shard.Shard, op *machine.Op) (done bool)
@@ -51,6 +54,7 @@ type Options struct {
 	Logger      *slog.Logger
 	Workers     *workers.Pool
 	Memory      *memwatch.Watch
+	Payment     *room.Payment
 	Saver       Saver
 	Sooner      func()                       // tells the host that Next has changed
 	MemoryLimit func() int64                 // returns the bytes that the process may use, 0 if unknown
@@ -226,12 +230,14 @@ func (s *Spiller) Status() session.DiskStatus {
 	lenient := s.reserve.own.Guarded && s.reserve.own.Lenient
 	disk := s.diskBudget(&files, !lenient)
 	disk.Jobs = s.reserve.own.Jobs
+	disk.Guarded = s.reserve.own.Guarded
 	return session.DiskStatus{
 		Bundles: n.Bundles, FileBytes: n.FileBytes, ReclaimableBytes: min(s.sweeps.reclaimable, n.FileBytes),
 		FreeBytes: free, ReserveBytes: disk.Floor(), Full: s.Full(), ExcessBytes: s.reserve.excess,
 		Reads: n.Reads, Damaged: n.Damaged, Healed: n.Healed, Stalls: n.Stalls, WriteErrors: n.WriteErrors,
 		StreamMemory: s.budget.memory, EntryBytes: entries, CachedBytes: n.CachedBytes, PendingBytes: n.PendingBytes,
 		RefusedMS: s.budget.refusedMS, LackedRoomMS: s.lackedRoomMS(),
+		SnapshotFits: !disk.Below(disk.Snapshot),
 	}
 }
 

@@ -75,6 +75,7 @@ type FinishedMemory struct {
 	Bytes          int64
 	UnlimitedBytes int64 // the part of Bytes in streams without any retention
 	SkippedBytes   int64 // of the entries before the start of all groups; not a part of Bytes
+	SpareBytes     int64 // of those that KEEP may delete early; not a part of Bytes
 }
 
 // sampledGroups bounds the groups that are measured for each stream of a sample.
@@ -107,10 +108,11 @@ func (f *FinishedMemory) add(m *machine.Machine, o *machine.Object, weight float
 		return int64(weight * float64(bytesOfSome(entries-s.DiskLen(), s.Len()-s.DiskLen(), s.ResidentBytes())))
 	}
 	f.SkippedBytes += residentOfFirst(n.skipped)
+	size := residentOfFirst(n.skipped+n.finished) - residentOfFirst(n.skipped)
 	if o.Rules != nil && o.Rules.DeletesFinished() && o.Groups.Keeping().LettersDueMS == 0 {
+		f.SpareBytes += size
 		return
 	}
-	size := residentOfFirst(n.skipped+n.finished) - residentOfFirst(n.skipped)
 	f.Bytes += size
 	if r := o.Rules; r == nil || !r.KeepsForever && max(r.MaxLen, r.MaxAgeMS, r.MaxBytes, r.TTLMS) == 0 {
 		f.UnlimitedBytes += size

@@ -177,7 +177,10 @@ func TestSmallJobsLeaveAFullDisk(t *testing.T) {
 		}
 		c.runTogether(acks)
 	}
-	kit.Until(t, "a snapshot has freed the log", func() bool { return c.Number("persistence", "aof_current_size") < 16<<20 })
+	kit.Until(t, "a snapshot has freed the log", func() bool {
+		c.Do(adds[0]...) // finished entries go only while additions arrive
+		return c.Number("persistence", "aof_current_size") < 16<<20
+	})
 	kit.Until(t, "additions work, without a finding", func() bool { return !hasFinding(c.Client, "disk") && add() == nil })
 }
 

@@ -1,0 +1,126 @@
+package room
+
+import (
+	"testing"
+	"time"
+)
+
+const mb = 1_000_000
+
+// volume is a single server without bundles, whose snapshots take no time.
+type volume struct {
+	Payment
+	size, others         int64
+	log, snapshot, state int64
+	finished, deleted    int64
+	uptime               time.Duration
+}
+
+func withHistory(size, history int64) *volume {
+	v := &volume{size: size, snapshot: history, state: history, finished: history}
+	v.tick()
+	return v
+}
+
+func lenient(f *Files) Disk {
+	d := f.Disk()
+	d.Guarded = true
+	d.Lenient = true
+	return d
+}
+
+func (v *volume) tick() {
+	v.uptime += 100 * time.Millisecond
+	f := Files{Free: v.size - v.others - v.log - v.snapshot, Log: v.log}
+	f.AddShard(v.snapshot, v.state, 0)
+	after := f.AfterSnapshots(0)
+	v.Outlook = Outlook{Files: f, Disk: lenient(&f), State: v.state, Data: v.state, Outgrown: lenient(&after).Stage() >= Tight}
+	saving := v.Outlook.Disk.SnapshotDue(v.log)
+	if saving {
+		v.snapshot = v.state
+		v.log = 0
+	}
+	v.Review(v.uptime, saving, func(bytes int64) bool { return v.finished > bytes })
+	paid := min(v.Due(), v.finished)
+	v.Paid(paid)
+	v.state -= paid
+	v.finished -= paid
+	v.deleted += paid
+}
+
+// add adds a MB in each tick, and then lets two seconds pass.
+func (v *volume) add(megabytes int) {
+	for range megabytes {
+		v.Arrives(Additions)
+		v.log += mb
+		v.state += mb
+		v.tick()
+	}
+	for range 20 {
+		v.Arrives(Acks)
+		v.tick()
+	}
+}
+
+func TestOnlyAdditionsArePaidFor(t *testing.T) {
+	for name, c := range map[string]struct{ history, others, added, least, most int64 }{
+		"room for a snapshot":         {230, 0, 10, 0, 0},
+		"a start beyond the limit":    {290, 0, 0, 0, 0},
+		"additions beyond the limit":  {260, 0, 20, 19, 20},
+		"additions in the reserve":    {300, 0, 20, 19, 23},
+		"a start without room":        {500, 0, 100, 0, 0},
+		"a neighbour":                 {100, 420, 0, 0, 0},
+		"additions beside it":         {100, 420, 10, 9, 10},
+		"it leaves no snapshot room":  {100, 500, 60, 0, 0},
+		"too little history for room": {1, 0, 400, 0, 0},
+	} {
+		v := withHistory(670*mb, c.history*mb)
+		v.others = c.others * mb
+		v.add(0)
+		v.add(int(c.added))
+		if v.deleted < c.least*mb || v.deleted > c.most*mb {
+			t.Errorf("%s: %d bytes are deleted, want %d to %d MB", name, v.deleted, c.least, c.most)
+		}
+	}
+}
+
+func TestBacklogPaysOnceItIsFinished(t *testing.T) {
+	v := withHistory(1000*mb, 0)
+	v.add(600)
+	v.finished = 100 * mb
+	v.add(1)
+	v.finished = v.state
+	v.add(0)
+	if v.deleted > 0 {
+		t.Fatalf("%d bytes went although no snapshot would fit, or nobody adds", v.deleted)
+	}
+	v.add(1)
+	if v.log > 0 || v.state < 350*mb {
+		t.Errorf("the log has %d bytes and the state %d, want a snapshot of nearly the free space", v.log, v.state)
+	}
+}
+
+func TestCreepingNeighbourIsNotPaidFor(t *testing.T) {
+	v := withHistory(1000*mb, 300*mb)
+	for range 690 {
+		v.others += mb
+		v.Arrives(Additions)
+		v.log += 100
+		v.state += 100
+		v.tick()
+	}
+	if v.deleted > 2*690*100 {
+		t.Errorf("%d bytes are deleted for 69,000 new ones", v.deleted)
+	}
+}
+
+func TestPaidAdditionsKeepAPace(t *testing.T) {
+	v := withHistory(1000*mb, 400*mb)
+	if !v.Brakes() || !v.Admit(50*mb) || v.Admit(1) {
+		t.Error("want one large addition, and then a pause")
+	}
+	v.tick()
+	if !v.Admit(1) || withHistory(1000*mb, 300*mb).Brakes() {
+		t.Error("additions wait after a review, or on a disk with room")
+	}
+}
