@@ -193,9 +193,9 @@ func (b *backPressure) delaysPiece(spec *command.Spec) bool {
 }
 
 // startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait
-// for the last snapshot: on a busy machine they would share that priority. Nor can a tight disk wait.
+// for the last snapshot: on a busy machine they would share that priority. Nor can a crowded disk wait.
 func (b *backPressure) startSnapshot(write func()) {
-	if b.memory.TakeBraked() || b.spill.Stage() >= room.Tight {
+	if b.memory.TakeBraked() || b.spill.Stage() >= room.Crowded {
 		go write()
 		return
 	}

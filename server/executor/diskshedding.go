@@ -9,26 +9,54 @@ import (
 
 // diskShedding finds the finished entries that pay for additions on a crowded disk.
 type diskShedding struct {
+	node    *session.Node
 	timed   *timedWork
 	payment room.Payment
 	survey  spareSurvey
 	asked   bool        // this review has used the survey
 	crowded atomic.Bool // see room.Outlook.Crowded
+
+	followed int64 // bytes of the entries in the shards of other leaders
 }
 
 // review runs at each periodic tick, after the disk was measured.
 func (d *diskShedding) review(saving bool) {
+	d.noteFollowed()
 	d.asked = false
-	d.payment.Review(d.timed.clock.uptime, saving, d.hasFinished)
+	d.payment.Review(d.timed.clock.uptime, saving, d)
 	d.crowded.Store(d.payment.Outlook.Crowded())
 	if !d.asked {
 		d.survey = spareSurvey{} // its sums would grow stale
 	}
 }
 
-// hasFinished reports whether KEEP could delete more than so many bytes. It looks for one turn at
-// most, so among many streams the answer may come from an earlier lap.
-func (d *diskShedding) hasFinished(bytes int64) bool {
+// noteFollowed counts new entries in the shards of other leaders as additions, because all shards
+// share the disk.
+func (d *diskShedding) noteFollowed() {
+	before := d.followed
+	d.followed = 0
+	for _, sh := range d.timed.host.Shards() {
+		if !sh.Leads() {
+			entries, _ := sh.Machine.EntryBytes()
+			d.followed += entries
+		}
+	}
+	if d.followed > before && d.payment.Outlook.Crowded() { // else a replay could make arrears due
+		d.payment.Arrives(room.Additions)
+	}
+}
+
+// VolumeBytes implements room.Payer.
+func (d *diskShedding) VolumeBytes() int64 {
+	if d.node.Environment == nil {
+		return 0
+	}
+	return d.node.Environment().DiskSizeBytes
+}
+
+// HasFinished implements room.Payer. It looks for one turn at most, so among many streams the answer
+// may come from an earlier lap.
+func (d *diskShedding) HasFinished(bytes int64) bool {
 	d.asked = true
 	v := &d.survey
 	v.need = shortage{resident: true, bundled: true}

@@ -72,7 +72,7 @@ func (ex *Executor) makeParts() {
 	}
 	ex.shedding = shedding{
 		timed: &ex.timed, memory: ex.memory, spill: ex.spill, surveys: map[shortage]*spareSurvey{},
-		disk:  diskShedding{timed: &ex.timed},
+		disk:  diskShedding{node: node, timed: &ex.timed},
 		early: earlyDeletions{node: node, logger: o.Logger},
 	}
 	ex.sieves = sieves{host: h, meter: &ex.meter, tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, sooner: o.Sooner}

@@ -14,7 +14,7 @@ type correction struct {
 var corrections = map[string][]correction{
 	"0.7.0": {{
 		wrong: "KEEP deleted entries early for the disk although nobody added any",
-		pkg:   "tests/integration/capacity", test: "TestSmallJobsLeaveAFullDisk",
+		pkg:   "./tests/integration/capacity", test: "TestSmallJobsLeaveAFullDisk",
 		files: "tests/integration/capacity/smalldisk_linux_test.go",
 		old:   `return c.Number("persistence", "aof_current_size")`,
 		new:   `c.Do(adds[0]...); return c.Number("persistence", "aof_current_size")`,

@@ -16,58 +16,17 @@ const (
 	lastingFor = 2 * time.Second
 	// From one Review to the next, paid additions take at most 1/paceShare of the headroom.
 	paceShare = 16
-	// nodeLogRoom is the most that the snapshot of a node insists on leaving free, plus a small segment.
-	nodeLogRoom = 20 << 20
-	// maxArrearsRate bounds the arrears for a logged byte: it takes room in the log, in the next
-	// snapshot, and in segments that were allocated for it.
-	maxArrearsRate = 3
+	// settlingFor is how long paid arrears get to show in the measurements.
+	settlingFor = 3 * time.Second
 )
 
-// Outlook is a measurement of a node's disk for a Payment.
-type Outlook struct {
-	Files Files
-	Disk  Disk
-	State int64 // size of all shards in memory
-	Data  int64 // State plus the bundles that are in use
-
-	Unwritten int64 // bundles that Disk does not show yet
-
-	// Outgrown reports whether the disk stays Tight even after the next snapshots.
-	Outgrown bool
-	// PeersCrowded reports whether a shard needs a node for its majority that is crowded.
-	PeersCrowded bool
+// Payer is the node of a Payment.
+type Payer interface {
+	// HasFinished reports whether KEEP could delete more than so many bytes.
+	HasFinished(bytes int64) bool
+	// VolumeBytes returns the size of the file system, 0 if it is unknown.
+	VolumeBytes() int64
 }
-
-// Crowded reports whether the disk takes additions if they are paid for, and only then.
-func (o *Outlook) Crowded() bool { return o.Outgrown && o.fits() }
-
-func (o *Outlook) fits() bool { return o.lack() == 0 && o.Disk.Stage() < Overfull }
-
-// lack returns how many bytes are missing for the next snapshot, and for some log beside it.
-func (o *Outlook) lack() int64 {
-	d := &o.Disk
-	if !d.Guarded || d.Reserve == 0 {
-		return 0
-	}
-	return max(d.Snapshot+min(o.logRoom(), d.Free/2)-d.Free, 0)
-}
-
-// logRoom returns the space that a snapshot leaves to the log.
-func (o *Outlook) logRoom() int64 {
-	d := &o.Disk
-	if d.Lenient {
-		return d.Margin / 4
-	}
-	return max(d.Margin/4, min(d.Snapshot/2+d.Margin/8, nodeLogRoom))
-}
-
-// headroom returns how much may be written until the disk is Overfull, or no snapshot fits.
-func (o *Outlook) headroom() int64 {
-	d := &o.Disk
-	return d.Free - o.Unwritten - max(d.Snapshot+o.logRoom(), min(d.Floor(), d.DefaultReserve)/2)
-}
-
-func (o *Outlook) margin() int64 { return max(min(o.Disk.Margin, o.Disk.Reserve, o.Data), 1) }
 
 // Payment decides how many bytes of finished entries go early for the disk. They go only to pay for
 // additions: once the data must not grow, it stays at the size that it has then. A start, or the
@@ -87,8 +46,8 @@ type Payment struct {
 	lasting recentMin // of the growth above the ceiling
 	solvent bool      // there are finished entries to pay with
 
-	fitUsable int64 // Files.Usable when the next snapshot last fitted
-	unfitLog  int64 // bytes logged since then
+	arrears   arrears
+	settlesAt time.Duration // uptime until which arrears are being paid
 }
 
 // Arrives notes a command, even if it is then refused.
@@ -125,8 +84,7 @@ func (p *Payment) Admit(bytes int) bool {
 }
 
 // Review works out what is due after a measurement. saving says that a snapshot is being written.
-// hasFinished reports whether KEEP could delete more than so many bytes.
-func (p *Payment) Review(uptime time.Duration, saving bool, hasFinished func(bytes int64) bool) {
+func (p *Payment) Review(uptime time.Duration, saving bool, payer Payer) {
 	o := &p.Outlook
 	logged := max(o.Files.Log-p.logBytes, p.admitted) // a snapshot may have shortened the log
 	p.logBytes = o.Files.Log
@@ -136,14 +94,21 @@ func (p *Payment) Review(uptime time.Duration, saving bool, hasFinished func(byt
 	}
 	adding := uptime < p.addsUntil
 	slight := o.margin() / slightShare
-	arrears := p.arrears(logged)
-	frozen := o.Outgrown || o.PeersCrowded
-	p.solvent = (frozen || o.Disk.Stage() >= Tight) && hasFinished(slight)
+	o.Saving = saving
+	p.arrears.follow(o, logged, uptime)
+	owed := int64(0)
+	if adding && uptime >= p.settlesAt {
+		owed = p.arrears.bytes(o, payer)
+	}
+	frozen := o.Outgrown() || o.PeersCrowded
+	p.solvent = (frozen || o.Disk.Stage() >= Tight) && payer.HasFinished(slight)
 	p.setPace()
 	switch {
-	case adding && !saving && arrears > 0 && hasFinished(max(arrears, slight)):
-		p.due = arrears
-		p.ceiling = min(p.ceiling, o.Data-arrears)
+	case owed > 0 && payer.HasFinished(max(owed, slight)):
+		p.due = owed
+		p.ceiling = o.Data - owed
+		p.settlesAt = uptime + settlingFor
+	case p.due > 0 && uptime < p.settlesAt:
 	case !frozen || !p.solvent || p.ceiling == 0:
 		p.due = 0
 		p.ceiling = o.Data
@@ -174,24 +139,6 @@ func (p *Payment) charge(logged int64, uptime time.Duration) {
 	lasting := p.lasting.add(growth, uptime)
 	rate := 1 + catchUpRate*min(float64(lasting)/float64(o.margin()), 2)
 	p.due = min(p.due+int64(rate*float64(logged)), growth)
-}
-
-// arrears returns how many bytes have to go until the next snapshot fits, if the writes of this
-// process have taken its room. Nothing pays for a backlog until workers have finished it.
-func (p *Payment) arrears(logged int64) int64 {
-	o := &p.Outlook
-	lack, usable := o.lack(), o.Files.Usable()
-	if lack == 0 || p.fitUsable == 0 {
-		p.fitUsable = usable + lack
-		p.unfitLog = 0
-		return 0
-	}
-	p.unfitLog += logged
-	bytes := lack + o.State - o.Files.Next // the estimate falls only once the state is below it
-	if o.Files.Bundles > 0 || usable < p.fitUsable-o.Disk.Margin || bytes > maxArrearsRate*p.unfitLog {
-		return 0
-	}
-	return bytes
 }
 
 // recentMin is the least of the values of one or two periods of lastingFor.

@@ -22,6 +22,10 @@ func withHistory(size, history int64) *volume {
 	return v
 }
 
+func (v *volume) HasFinished(bytes int64) bool { return v.finished > bytes }
+
+func (v *volume) VolumeBytes() int64 { return v.size }
+
 func lenient(f *Files) Disk {
 	d := f.Disk()
 	d.Guarded = true
@@ -34,13 +38,13 @@ func (v *volume) tick() {
 	f := Files{Free: v.size - v.others - v.log - v.snapshot, Log: v.log}
 	f.AddShard(v.snapshot, v.state, 0)
 	after := f.AfterSnapshots(0)
-	v.Outlook = Outlook{Files: f, Disk: lenient(&f), State: v.state, Data: v.state, Outgrown: lenient(&after).Stage() >= Tight}
+	v.Outlook = Outlook{Files: f, Disk: lenient(&f), State: v.state, Data: v.state, Later: lenient(&after)}
 	saving := v.Outlook.Disk.SnapshotDue(v.log)
 	if saving {
 		v.snapshot = v.state
 		v.log = 0
 	}
-	v.Review(v.uptime, saving, func(bytes int64) bool { return v.finished > bytes })
+	v.Review(v.uptime, saving, v)
 	paid := min(v.Due(), v.finished)
 	v.Paid(paid)
 	v.state -= paid
@@ -95,8 +99,33 @@ func TestBacklogPaysOnceItIsFinished(t *testing.T) {
 		t.Fatalf("%d bytes went although no snapshot would fit, or nobody adds", v.deleted)
 	}
 	v.add(1)
-	if v.log > 0 || v.state < 350*mb {
+	if v.log > 0 || v.state < 320*mb {
 		t.Errorf("the log has %d bytes and the state %d, want a snapshot of nearly the free space", v.log, v.state)
+	}
+}
+
+func TestFullDiskAfterAStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		size, others, grows, shrinks int64
+		recovers                     bool
+	}{
+		"a dedicated disk":       {1000, 50, 0, 0, true},
+		"a neighbour":            {1300, 350, 0, 0, false},
+		"a small, new neighbour": {1050, 0, 100, 0, false},
+		"another ZFS dataset":    {1300, 0, 0, 350, false},
+	} {
+		v := withHistory(c.size*mb, 900*mb)
+		v.others = c.others * mb
+		v.add(0)
+		v.add(0)
+		v.others += c.grows * mb
+		v.size -= c.shrinks * mb
+		v.add(0)
+		idle := v.deleted
+		v.add(1)
+		if idle > 0 || (v.deleted > 0) != c.recovers || v.Outlook.fits() != c.recovers {
+			t.Errorf("%s: %d bytes are deleted, %d of them before an addition", name, v.deleted, idle)
+		}
 	}
 }
 

@@ -83,7 +83,7 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 		switch {
 		case s.rules.eager || b.exhausted:
 			limit = 0
-		case uptime < p.pressedUntil, s.reserve.bundled && s.options.Payment.Outlook.Outgrown: // keep snapshots small
+		case uptime < p.pressedUntil, s.reserve.bundled && s.options.Payment.Outlook.Outgrown(): // keep snapshots small
 			limit /= 2
 		default:
 			p.chosen = nil

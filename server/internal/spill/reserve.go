@@ -123,9 +123,6 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 		s.reserve.bytes.Store(0)
 		s.reserve.excess = 0
 	}
-	if s.options.Tight != nil {
-		s.options.Tight(room.OldLog.OnDisk(disk.Stage()) == room.Stops)
-	}
 	s.reserve.own = disk
 	s.reserve.unseen = s.store.PendingBytes()
 	free, wanted := disk.Free, disk.Floor()
@@ -147,7 +144,11 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	disk.PeersFull = slices.ContainsFunc(s.host.Shards(), s.host.PeersLackRoom)
 	disk.Grown = data - r.dataBytes
 	r.stage = disk.Stage()
-	s.options.Payment.Outlook = s.outlook(files, disk)
+	outlook := s.outlook(files, disk)
+	s.options.Payment.Outlook = outlook
+	if s.options.Tight != nil { // the old log must not stay beside a snapshot that has grown, either
+		s.options.Tight(room.OldLog.OnDisk(r.own.Stage()) == room.Stops || outlook.Later.Below(outlook.Later.Reserve+files.Log))
+	}
 	if r.stage >= room.Full {
 		s.options.Memory.AlsoRefuse(s.refuses)
 	} else {
@@ -165,8 +166,7 @@ func (s *Spiller) outlook(files room.Files, disk room.Disk) room.Outlook {
 	}
 	state, unwritten := s.host.StateBytes(), s.store.PendingBytes()
 	return room.Outlook{
-		Files: files, Disk: disk, State: state, Data: state + after.Bundles + unwritten, Unwritten: unwritten,
-		Outgrown:     then.Reserve > 0 && then.Stage() >= room.Tight,
+		Files: files, Disk: disk, Later: then, State: state, Data: state + after.Bundles + unwritten, Unwritten: unwritten,
 		PeersCrowded: slices.ContainsFunc(s.host.Shards(), s.host.PeersCrowded),
 	}
 }

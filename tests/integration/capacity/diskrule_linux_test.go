@@ -45,9 +45,10 @@ func TestDiskRule(t *testing.T) {
 
 // upgrade lets the last release write a history, and starts this one on a disk that is small for it.
 func (r *diskRule) upgrade() {
-	mib, percent := 40+r.random.IntN(20), 25+r.random.Int64N(20)
+	mib, percent := 80+r.random.IntN(40), 30+r.random.Int64N(15)
+	snapshot := int64(mib << 20)
 	if r.setup.bundles {
-		mib *= 2
+		snapshot = 48 << 20
 		percent += 25
 	}
 	r.passJobs(mib, 0)
@@ -63,7 +64,7 @@ func (r *diskRule) upgrade() {
 	}
 	for _, p := range r.Nodes {
 		free, size, _ := aof.DiskSpace(dirOnSmallDisk(p))
-		resizeDisk(p, max(int64(mib<<20)*100/percent, size-free+16<<20))
+		resizeDisk(p, max(int64(mib<<20)*100/percent, size-free+snapshot+48<<20)) // a snapshot still fits
 		p.StartWith(kit.PlainBinary)
 	}
 	r.connect()
@@ -77,9 +78,9 @@ func (r *diskRule) neighbour() {
 	for _, p := range nodes {
 		crowdOut(p, leftMiB<<20)
 	}
-	r.checkIdle(fmt.Sprintf("a neighbour that leaves %d MiB on %d disks", leftMiB, len(nodes)))
+	r.checkIdle(fmt.Sprintf("a neighbour that leaves up to %d MiB on %d disks", leftMiB, len(nodes)))
 	if r.random.IntN(2) == 0 {
-		r.grow(1 + r.random.IntN(int(leftMiB/4)))
+		r.grow(1)
 	}
 	for _, p := range nodes {
 		kit.Equal(r.T, "error", os.Remove(neighbourFile(p)), nil)
@@ -94,7 +95,7 @@ func (r *diskRule) restart() {
 	r.checkIdle("a restart")
 }
 
-func (r *diskRule) write() { r.grow(1 + r.random.IntN(16)) }
+func (r *diskRule) write() { r.grow(1 + r.random.IntN(10)) }
 
 // grow adds to the queue or to another key.
 func (r *diskRule) grow(mib int) {
@@ -105,15 +106,13 @@ func (r *diskRule) grow(mib int) {
 	}
 	added, gone := r.settle()
 	written := added - r.history + kit.MustInt(r.T, r.do("XLEN", "other")) + kit.MustInt(r.T, r.do("LLEN", "list"))
-	limit := written + written/4
+	limit := written + written/2
 	switch {
 	case written == 0:
 	case r.setup.bundles:
 		limit += 4 * keptPerMiB // a bundle
-	case r.setup.nodes == 1:
-		limit = 3 * written // it takes writes although no snapshot fits, and then also pays for their log
 	default:
-		limit += keptPerMiB / 4
+		limit += keptPerMiB // a few blocks
 	}
 	r.T.Logf("after %d MiB to %s: %d entries are written, %d refused, %d gone", mib, words[1], written, r.refused, gone)
 	if gone > min(limit, r.history) {
@@ -169,15 +168,13 @@ func TestQueueGoesOnAfterAFullDisk(t *testing.T) {
 				q.addJobs()
 				kit.Pause(t.Context(), 40*time.Millisecond)
 			}
-			if setup.nodes > 1 || setup.bundles { // else a start forgets which writes have filled the disk
-				for _, p := range q.Nodes {
-					p.Restart()
-				}
-				q.connect()
+			for _, p := range q.Nodes {
+				p.Restart()
 			}
+			q.connect()
 			q.finishJobs()
 			before, _ := q.count()
-			q.passJobs(300, 100*time.Millisecond)
+			q.passJobs(300, 50*time.Millisecond)
 			if added, _ := q.count(); added-before < 200*keptPerMiB {
 				t.Errorf("%d of 300 MiB were added", (added-before)/keptPerMiB)
 			}

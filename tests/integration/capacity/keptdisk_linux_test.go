@@ -137,8 +137,8 @@ func resizeDisk(p *kit.Process, bytes int64) {
 
 func neighbourFile(p *kit.Process) string { return dirOnSmallDisk(p) + ".other" }
 
-// crowdOut writes the file of another program, which leaves so many bytes free.
+// crowdOut writes the file of another program, which leaves so many bytes free at most.
 func crowdOut(p *kit.Process, left int64) {
 	free, _, _ := aof.DiskSpace(dirOnSmallDisk(p))
-	kit.Equal(p.T, "error", os.WriteFile(neighbourFile(p), make([]byte, max(free-left, 0)), 0o600), nil)
+	kit.Equal(p.T, "error", os.WriteFile(neighbourFile(p), make([]byte, max(free-left, min(free-5<<20, 56<<20), 0)), 0o600), nil)
 }
