@@ -1,6 +1,9 @@
 package room
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// arrivingFor is how long an addition counts as arriving. Its growth shows at a later measurement.
@@ -9,9 +12,9 @@ const (
 	slightShare = 16
 	// While the reserve is in use, additions pay 1/surchargeShare more, until it is free again.
 	surchargeShare = 8
-	// A logged byte costs catchUpRate more for each margin by which the data has outgrown its
-	// ceiling. That happens if old entries compress better than new ones.
-	catchUpRate = 4
+	// The price of a logged byte doubles so many times while the data outgrows its ceiling by a
+	// margin. That happens if old entries compress better than new ones.
+	priceDoublings = 6
 	// lastingFor is how long that must last. A deleted bundle counts until the next sweep.
 	lastingFor = 2 * time.Second
 	// From one Review to the next, paid additions take at most 1/paceShare of the headroom.
@@ -106,7 +109,7 @@ func (p *Payment) Review(uptime time.Duration, saving bool, payer Payer) {
 	switch {
 	case owed > 0 && payer.HasFinished(max(owed, slight)):
 		p.due = owed
-		p.ceiling = o.Data - owed
+		p.ceiling = min(p.ceiling, o.Data-owed)
 		p.settlesAt = uptime + settlingFor
 	case p.due > 0 && uptime < p.settlesAt:
 	case !frozen || !p.solvent || p.ceiling == 0:
@@ -137,8 +140,8 @@ func (p *Payment) charge(logged int64, uptime time.Duration) {
 	}
 	growth := max(o.Data-p.ceiling, 0)
 	lasting := p.lasting.add(growth, uptime)
-	rate := 1 + catchUpRate*min(float64(lasting)/float64(o.margin()), 2)
-	p.due = min(p.due+int64(rate*float64(logged)), growth)
+	price := math.Exp2(priceDoublings * min(float64(lasting)/float64(o.margin()), 1))
+	p.due = min(p.due+int64(price*float64(logged)), growth)
 }
 
 // recentMin is the least of the values of one or two periods of lastingFor.

@@ -13,11 +13,12 @@ type volume struct {
 	size, others         int64
 	log, snapshot, state int64
 	finished, deleted    int64
+	ratio                int64 // deleted bytes for each one that comes free
 	uptime               time.Duration
 }
 
 func withHistory(size, history int64) *volume {
-	v := &volume{size: size, snapshot: history, state: history, finished: history}
+	v := &volume{size: size, snapshot: history, state: history, finished: history, ratio: 1}
 	v.tick()
 	return v
 }
@@ -45,8 +46,8 @@ func (v *volume) tick() {
 		v.log = 0
 	}
 	v.Review(v.uptime, saving, v)
-	paid := min(v.Due(), v.finished)
-	v.Paid(paid)
+	paid := min(v.Due()/v.ratio, v.finished)
+	v.Paid(paid * v.ratio)
 	v.state -= paid
 	v.finished -= paid
 	v.deleted += paid
@@ -140,6 +141,15 @@ func TestCreepingNeighbourIsNotPaidFor(t *testing.T) {
 	}
 	if v.deleted > 2*690*100 {
 		t.Errorf("%d bytes are deleted for 69,000 new ones", v.deleted)
+	}
+}
+
+func TestCompressedHistoryKeepsUp(t *testing.T) {
+	v := withHistory(1000*mb, 380*mb)
+	v.ratio = 10
+	v.add(300)
+	if !v.Covers() || v.state > 450*mb {
+		t.Errorf("the data has grown to %d bytes", v.state)
 	}
 }
 

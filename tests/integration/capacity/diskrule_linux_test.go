@@ -76,7 +76,7 @@ func (r *diskRule) neighbour() {
 	nodes := [][]*kit.Process{r.Nodes, {r.Leader()}, r.Nodes[len(r.Nodes)/2:]}[r.random.IntN(3)]
 	leftMiB := []int64{5, 30, 60}[r.random.IntN(3)]
 	for _, p := range nodes {
-		crowdOut(p, leftMiB<<20)
+		crowdOut(p, leftMiB)
 	}
 	r.checkIdle(fmt.Sprintf("a neighbour that leaves up to %d MiB on %d disks", leftMiB, len(nodes)))
 	if r.random.IntN(2) == 0 {

@@ -1,11 +1,13 @@
 package capacity
 
 import (
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 	"testing"
 	"time"
 
@@ -137,8 +139,21 @@ func resizeDisk(p *kit.Process, bytes int64) {
 
 func neighbourFile(p *kit.Process) string { return dirOnSmallDisk(p) + ".other" }
 
-// crowdOut writes the file of another program, which leaves so many bytes free at most.
-func crowdOut(p *kit.Process, left int64) {
-	free, _, _ := aof.DiskSpace(dirOnSmallDisk(p))
-	kit.Equal(p.T, "error", os.WriteFile(neighbourFile(p), make([]byte, max(free-left, min(free-5<<20, 56<<20), 0)), 0o600), nil)
+// crowdOut writes a large file of another program, until so many MiB are free at most. It measures
+// as it goes, because the server begins a snapshot meanwhile.
+func crowdOut(p *kit.Process, leftMiB int64) {
+	const leastFileMiB, leastFreeMiB = 56, 5
+	file := kit.Must[*os.File](p.T)(os.Create(neighbourFile(p)))
+	defer func() { _ = file.Close() }()
+	mib := make([]byte, 1<<20)
+	for written := 0; ; written++ {
+		free, _, _ := aof.DiskSpace(dirOnSmallDisk(p))
+		if free>>20 <= leastFreeMiB || free>>20 <= leftMiB && written >= leastFileMiB {
+			return
+		}
+		if _, err := file.Write(mib); err != nil {
+			kit.Equal(p.T, "the disk is full", errors.Is(err, syscall.ENOSPC), true)
+			return
+		}
+	}
 }
