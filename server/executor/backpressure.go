@@ -184,6 +184,15 @@ func (b *backPressure) awaitsPayment(c *call, cost int) bool {
 	return !admitted
 }
 
+// awaitsDisk parks a command that got err from the disk's reserve, if there may be room in a moment.
+func (b *backPressure) awaitsDisk(c *call, err error) bool {
+	if !errors.Is(err, spill.ErrReserve) || b.host.Stopping() || !b.shedding.disk.payment.Defers(b.clock.uptime) {
+		return false
+	}
+	b.tasks.waitForTick(c)
+	return true
+}
+
 // delaysPiece reports whether the next piece of a long command has to wait for a snapshot, or for
 // entries to move to disk.
 func (b *backPressure) delaysPiece(spec *command.Spec) bool {

@@ -97,6 +97,8 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 		return Again
 	case lacksMemory(err) && !ex.loading && ex.pressure.awaitsMemory(c):
 		return Again
+	case ex.pressure.awaitsDisk(c, err):
+		return Again
 	case ex.leaderWait.park(c, ex.several() && !c.placed, err), ex.standalone.awaitsRoom(c, err):
 		return Again
 	default:

@@ -21,6 +21,8 @@ const (
 	paceShare = 16
 	// settlingFor is how long paid arrears get to show in the measurements.
 	settlingFor = 3 * time.Second
+	// patience is how long additions wait before the reserve refuses them. Clients give up soon after.
+	patience = 2 * time.Second
 )
 
 // Payer is the node of a Payment.
@@ -41,8 +43,9 @@ type Payment struct {
 	addsUntil time.Duration // uptime until which additions count as arriving
 	logBytes  int64         // at the last Review
 
-	pace     int64 // bytes of additions from one Review to the next; 0: no limit
-	admitted int64 // of these
+	pace      int64         // bytes of additions from one Review to the next; 0: no limit
+	admitted  int64         // of these
+	refusesAt time.Duration // uptime at which the patience ends; 0: no addition has needed it
 
 	ceiling int64     // for Outlook.Data
 	due     int64     // negative if a deletion was rounded up
@@ -86,6 +89,15 @@ func (p *Payment) Admit(bytes int) bool {
 	return true
 }
 
+// Defers reports whether an addition that the reserve refuses should try again, because a snapshot
+// or finished entries may be about to make room.
+func (p *Payment) Defers(uptime time.Duration) bool {
+	if p.solvent && p.refusesAt == 0 {
+		p.refusesAt = uptime + patience
+	}
+	return uptime < p.refusesAt
+}
+
 // Review works out what is due after a measurement. saving says that a snapshot is being written.
 func (p *Payment) Review(uptime time.Duration, saving bool, payer Payer) {
 	o := &p.Outlook
@@ -105,6 +117,10 @@ func (p *Payment) Review(uptime time.Duration, saving bool, payer Payer) {
 	}
 	frozen := o.Outgrown() || o.PeersCrowded
 	p.solvent = (frozen || o.Disk.Stage() >= Tight) && payer.HasFinished(slight)
+	// Other writes may pass while some are refused, so those that wait get their answer first.
+	if !p.solvent || p.admitted > 0 && uptime >= p.refusesAt+patience/4 {
+		p.refusesAt = 0
+	}
 	p.setPace()
 	switch {
 	case owed > 0 && payer.HasFinished(max(owed, slight)):

@@ -153,6 +153,27 @@ func TestCompressedHistoryKeepsUp(t *testing.T) {
 	}
 }
 
+func TestRefusalsAreDeferredOnce(t *testing.T) {
+	v := withHistory(1000*mb, 400*mb)
+	for range 2 {
+		v.others = 590 * mb
+		v.tick()
+		first := v.Defers(v.uptime)
+		v.add(0)
+		if !first || v.Defers(v.uptime) {
+			t.Fatal("want a wait, and then refusals")
+		}
+		v.others = 0
+		v.add(0)
+		v.Admit(1)
+	}
+	v.finished = 0
+	v.tick()
+	if v.Defers(v.uptime) {
+		t.Error("an addition waits although nothing can pay")
+	}
+}
+
 func TestPaidAdditionsKeepAPace(t *testing.T) {
 	v := withHistory(1000*mb, 400*mb)
 	if !v.Brakes() || !v.Admit(50*mb) || v.Admit(1) {

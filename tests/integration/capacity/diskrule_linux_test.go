@@ -33,7 +33,7 @@ func TestDiskRule(t *testing.T) {
 		setup := diskSetups[run%len(diskSetups)]
 		t.Run(fmt.Sprint(run, " ", setup.name), func(t *testing.T) {
 			t.Parallel()
-			r := &diskRule{keptQueue: startKeptQueue(t, old, setup, 2048), setup: setup, random: rand.New(rand.NewPCG(seed, uint64(run)))}
+			r := &diskRule{keptQueue: startKeptQueue(t, old, setup, 700), setup: setup, random: rand.New(rand.NewPCG(seed, uint64(run)))}
 			r.upgrade()
 			steps := []func(){r.neighbour, r.neighbour, r.neighbour, r.write, r.write, r.restart}
 			for _, i := range r.random.Perm(len(steps)) {
@@ -95,7 +95,7 @@ func (r *diskRule) restart() {
 	r.checkIdle("a restart")
 }
 
-func (r *diskRule) write() { r.grow(1 + r.random.IntN(10)) }
+func (r *diskRule) write() { r.grow(1 + r.random.IntN(20)) }
 
 // grow adds to the queue or to another key.
 func (r *diskRule) grow(mib int) {
