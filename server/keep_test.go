@@ -58,11 +58,11 @@ func TestHistoryPaysForAdditions(t *testing.T) {
 	d.leaveFree(26 << 20) // the log prepares and deletes its segments in the background
 	d.fill("other", 1, 20)
 	d.wantHistory("after 20 additions", 1070, 1085)
-	for range 100 {
+	for range 150 {
 		d.do("SET k " + entryText)
 		d.pass(1)
 	}
-	d.wantHistory("after writes without growth", 1025, 1085) // memory comes free by blocks
+	d.wantHistory("after writes without growth", 1000, 1085) // blocks of 16 entries are rounded up, and kept for reuse
 }
 
 func TestSlightHistoryStays(t *testing.T) {

@@ -7,6 +7,9 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
+// replayingMS is the staleness from which a replica counts as catching up.
+const replayingMS = 5000
+
 // diskShedding finds the finished entries that pay for additions on a crowded disk.
 type diskShedding struct {
 	node    *session.Node
@@ -17,6 +20,7 @@ type diskShedding struct {
 	crowded atomic.Bool // see room.Outlook.Crowded
 
 	followed int64 // bytes of the entries in the shards of other leaders
+	behind   bool  // one of those shards was catching up at the last review
 }
 
 // review runs at each periodic tick, after the disk was measured.
@@ -31,7 +35,7 @@ func (d *diskShedding) review(saving bool) {
 }
 
 // noteFollowed counts new entries in the shards of other leaders as additions, because all shards
-// share the disk.
+// share the disk. Those that a starting node replays are not new.
 func (d *diskShedding) noteFollowed() {
 	before := d.followed
 	d.followed = 0
@@ -41,7 +45,14 @@ func (d *diskShedding) noteFollowed() {
 			d.followed += entries
 		}
 	}
-	if d.followed > before && d.payment.Outlook.Crowded() { // else a replay could make arrears due
+	replayed := d.behind
+	t := d.node.Topology.Load()
+	d.behind = t != nil && d.node.StalestMS(t, d.timed.clock.nowMS) > replayingMS
+	switch {
+	case d.followed <= before:
+	case replayed || d.behind:
+		d.payment.Forgive()
+	case d.payment.Outlook.Crowded():
 		d.payment.Arrives(room.Additions)
 	}
 }

@@ -47,7 +47,7 @@ type Payment struct {
 	admitted  int64         // of these
 	refusesAt time.Duration // uptime at which the patience ends; 0: no addition has needed it
 
-	ceiling int64     // for Outlook.Data
+	ceiling int64     // for Outlook.Data; 0: none yet
 	due     int64     // negative if a deletion was rounded up
 	lasting recentMin // of the growth above the ceiling
 	solvent bool      // there are finished entries to pay with
@@ -62,6 +62,9 @@ func (p *Payment) Arrives(w Work) {
 		p.added = true
 	}
 }
+
+// Forgive lets the data keep the size that it has at the next Review.
+func (p *Payment) Forgive() { p.ceiling = 0 }
 
 // Due returns how many bytes of finished entries should go.
 func (p *Payment) Due() int64 { return max(p.due, 0) }

@@ -174,6 +174,16 @@ func TestRefusalsAreDeferredOnce(t *testing.T) {
 	}
 }
 
+func TestReplayedGrowthIsForgiven(t *testing.T) {
+	v := withHistory(1000*mb, 380*mb)
+	v.state += 40 * mb
+	v.Forgive()
+	v.add(60)
+	if v.state < 410*mb {
+		t.Errorf("%d bytes are deleted for 60 MB", v.deleted)
+	}
+}
+
 func TestPaidAdditionsKeepAPace(t *testing.T) {
 	v := withHistory(1000*mb, 400*mb)
 	if !v.Brakes() || !v.Admit(50*mb) || v.Admit(1) {

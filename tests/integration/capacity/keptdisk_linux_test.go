@@ -28,7 +28,12 @@ type diskSetup struct {
 	bundles bool
 }
 
-var diskSetups = []diskSetup{{"server", 1, false}, {"server with bundles", 1, true}, {"cluster", 3, false}, {"cluster with bundles", 3, true}}
+var diskSetups = []diskSetup{
+	{"server", 1, false},
+	{"server with bundles", 1, true},
+	{"cluster", 3, false},
+	{"cluster with bundles", 3, true},
+}
 
 // keptQueue is the stream "jobs" with KEEP 30d, on servers that each have a file system.
 type keptQueue struct {
