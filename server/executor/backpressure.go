@@ -203,8 +203,9 @@ func (b *backPressure) delaysPiece(spec *command.Spec) bool {
 
 // startSnapshot runs the writer of a snapshot. It gets a low priority, unless clients had to wait
 // for the last snapshot: on a busy machine they would share that priority. Nor can a crowded disk wait.
+// The caller does not hold the lock.
 func (b *backPressure) startSnapshot(write func()) {
-	if b.memory.TakeBraked() || b.spill.Stage() >= room.Crowded {
+	if b.memory.TakeBraked() || b.spill.NearReserve() {
 		go write()
 		return
 	}

@@ -19,9 +19,9 @@ const ErrReserve resp.Error = "OOM command not allowed when free disk space < 's
 type reserve struct {
 	full   atomic.Bool // less than the reserve is free
 	scarce atomic.Bool // less than half of it is free
+	near   atomic.Bool // the disk of this node is at least room.Crowded
 	bytes  atomic.Int64
 
-	near      bool // the disk of this node is at least room.Crowded
 	stage     room.Stage
 	own       room.Disk // without regard to other nodes
 	bundled   bool      // the node has bundles
@@ -37,6 +37,9 @@ func (s *Spiller) Full() bool { return s.reserve.full.Load() }
 
 // Scarce is like Full, for half of the reserve.
 func (s *Spiller) Scarce() bool { return s.reserve.scarce.Load() }
+
+// NearReserve reports whether this node's disk is at least room.Crowded. Any goroutine may call it.
+func (s *Spiller) NearReserve() bool { return s.reserve.near.Load() }
 
 // Reserve returns the size of the reserve, 0 if none is kept. Any goroutine may call it.
 func (s *Spiller) Reserve() int64 { return s.reserve.bytes.Load() }
@@ -127,7 +130,7 @@ func (s *Spiller) checkReserve(hasBundles bool) {
 	s.reserve.unseen = s.store.PendingBytes()
 	free, wanted := disk.Free, disk.Floor()
 	full := disk.Below(wanted)
-	s.reserve.near = disk.Stage() >= room.Crowded
+	s.reserve.near.Store(disk.Stage() >= room.Crowded)
 	s.reserve.scarce.Store(disk.Below(wanted / 2))
 	switch was := s.reserve.full.Swap(full); {
 	case full && !was:

@@ -41,7 +41,7 @@ func (s *Spiller) scanIsDue() bool {
 		return false
 	case v.urgent, since >= s.rules.scanEvery && v.ops != s.countOps():
 		return true
-	case s.reserve.near || s.sweeps.saving:
+	case s.NearReserve() || s.sweeps.saving:
 		return since >= sweepEvery
 	}
 	return since >= usualRules.scanEvery
