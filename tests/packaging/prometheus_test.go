@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -26,12 +25,7 @@ type prometheus struct {
 
 // freeAddress returns an address on loopback at which nothing listens.
 func freeAddress(t *testing.T) string {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = free.Close() }()
-	return free.Addr().String()
+	return fmt.Sprint("127.0.0.1:", suite.FreePort(t))
 }
 
 func startPrometheus(t *testing.T, targets ...string) *prometheus {

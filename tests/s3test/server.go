@@ -5,7 +5,6 @@ package s3test
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -89,13 +88,8 @@ func write(t testing.TB, path, text string) {
 func portFlags(t testing.TB) (flags []string, addr string) {
 	for _, part := range []string{"master", "volume", "filer", "s3"} {
 		for _, flag := range []string{"port.grpc", "port"} {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer func() { _ = l.Close() }() // at the end, so that all ports differ
-			addr = l.Addr().String()
-			port := l.Addr().(*net.TCPAddr).Port
+			port := suite.FreePort(t)
+			addr = fmt.Sprint("127.0.0.1:", port)
 			flags = append(flags, fmt.Sprintf("-%s.%s=%d", part, flag, port))
 			// No flag moves these sockets.
 			t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, port)) })
