@@ -29,6 +29,19 @@ func (d *diskServer) wantHistory(when string, least, most int64) {
 	}
 }
 
+// keepFree is leaveFree by a neighbour that also takes what the server frees meanwhile. A snapshot
+// that was running gives back a whole file at its end.
+func (d *diskServer) keepFree(bytes int64) {
+	d.t.Helper()
+	d.until("the server frees no more space", func() bool {
+		d.leaveFree(bytes)
+		d.pass(5)
+		saving := d.info("aof_rewrite_in_progress") != 0
+		free, _ := d.fs.FreeSpace()
+		return !saving && free == bytes
+	})
+}
+
 func TestNeighbourDeletesNoHistory(t *testing.T) {
 	suite.Long(t, "it fills disks")
 	for name, settings := range map[string][]string{"memory": nil, "bundles": append(scarce, "stream-compression no")} {
@@ -38,6 +51,7 @@ func TestNeighbourDeletesNoHistory(t *testing.T) {
 				d.leaveFree(mib << 20)
 				d.wantHistory(fmt.Sprint(mib, " MiB are free"), 1100, 1100)
 			}
+			d.keepFree(1 << 20)
 			for range 5 {
 				d.takesWrites()
 				d.wantHistory("no snapshot would fit", 1100, 1100)
@@ -55,7 +69,7 @@ func TestHistoryPaysForAdditions(t *testing.T) {
 	}
 	d.do("XGROUP CREATE s late 1000", "XREADGROUP GROUP late c STREAMS s >")
 	d.wantHistory("after deliveries", 1100, 1100)
-	d.leaveFree(26 << 20) // the log prepares and deletes its segments in the background
+	d.keepFree(26 << 20) // the log prepares and deletes its segments in the background
 	d.fill("other", 1, 20)
 	d.wantHistory("after 20 additions", 1070, 1085)
 	for range 150 {
