@@ -16,9 +16,9 @@ import (
 // a mark, which costs less than copying the part that contains the element.
 type savepoint struct {
 	on     bool
-	keys   []savedKey    // in the order of their first changes
-	images []Object      // for the keys with savedImage, in the same order
-	marks  []stream.Mark // the same for savedMark
+	keys   stack[savedKey]    // in the order of their first changes
+	images stack[Object]      // for the keys with savedImage, in the same order
+	marks  stack[stream.Mark] // the same for savedMark
 	// dbs has all databases as they were before one was emptied or swapped; nil: none was.
 	dbs []*database
 	// flushed has the objects that were removed from the lists of recently used keys when a
@@ -74,10 +74,11 @@ func (m *Machine) Savepoint() {
 // Release keeps the changes made since Savepoint.
 func (m *Machine) Release() {
 	s := &m.saved
-	for i := range s.keys {
-		s.keys[i].now.saved = false
+	for k := range s.keys.drain() {
+		k.now.saved = false
 	}
-	s.keys, s.images, s.marks = emptied(s.keys), emptied(s.images), emptied(s.marks)
+	s.images.reset()
+	s.marks.reset()
 	s.notes, s.libraries, s.steps = nil, library.Set{}, emptied(s.steps)
 	s.on, s.dbs, s.flushed, s.policies, s.changes = false, nil, nil, policy.List{}, nil
 }
@@ -106,27 +107,28 @@ func (m *Machine) Rollback() {
 			m.noteRecent(o)
 		}
 	}
-	images, marks := len(s.images), len(s.marks)
-	for _, k := range slices.Backward(s.keys) {
+	// The lists shrink as the keys return, so that the undo needs no more memory than the changes had.
+	for k := range s.keys.drain() {
+		k.now.saved = false
 		switch o := m.objectIn(k.home, k.now.key); {
 		case k.how == savedUndo:
 			m.WillChange(o)
 			k.undo(o)
 		case k.how == savedMark:
 			m.WillChange(o)
-			marks--
-			o.Stream.Unappend(&s.marks[marks])
+			mark := s.marks.pop()
+			o.Stream.Unappend(&mark)
 		case o != nil:
 			m.remove(o)
 		}
 		if k.how == savedImage {
-			images--
-			was := s.images[images]
+			was := s.images.pop()
 			m.putBack(k.home, &was)
 			m.blessIf(k.blessed, &was)
 		}
 	}
 	m.settle()
+	m.packOldest(&m.recent, maxRecent)
 	m.holds.list = s.holds
 	m.streamDue = 0 // unknown, so that AnyStreamDue looks again
 	m.Release()
@@ -134,8 +136,7 @@ func (m *Machine) Rollback() {
 
 // save keeps an image of o, which is about to change.
 func (s *savepoint) save(o *Object, blessed bool) {
-	s.images = append(s.images, Object{key: o.key, deadlineMS: o.deadlineMS, usedS: o.usedS, kind: o.kind, form: o.form})
-	was := &s.images[len(s.images)-1]
+	was := s.images.push(Object{key: o.key, deadlineMS: o.deadlineMS, usedS: o.usedS, kind: o.kind, form: o.form})
 	if o.kind == TypeString {
 		was.str, was.shared, o.shared = slices.Clip(o.str), true, true
 	} else {
@@ -146,7 +147,7 @@ func (s *savepoint) save(o *Object, blessed bool) {
 		was.Backlog, was.DueSteps = o.Backlog, o.DueSteps
 	}
 	o.saved = true
-	s.keys = append(s.keys, savedKey{home: o.home, now: o, how: savedImage, blessed: blessed})
+	s.keys.push(savedKey{home: o.home, now: o, how: savedImage, blessed: blessed})
 }
 
 // NeedsUndo reports whether the savepoint still needs a way to undo a change of o. WillChange saves
@@ -157,7 +158,7 @@ func (m *Machine) NeedsUndo(o *Object) bool { return m.saved.on && !o.saved }
 // WillChangeWithUndo is WillChange for a change that the function undo can reverse. Call it only if
 // NeedsUndo returns true.
 func (m *Machine) WillChangeWithUndo(o *Object, undo func(*Object)) {
-	m.saved.keys = append(m.saved.keys, savedKey{home: o.home, now: o, how: savedUndo, undo: undo})
+	m.saved.keys.push(savedKey{home: o.home, now: o, how: savedUndo, undo: undo})
 	m.changePart(o)
 }
 
@@ -172,8 +173,8 @@ func (m *Machine) mark(o *Object, id stream.ID, fields [][]byte) bool {
 	if o.timed() || o.Groups.Filters() || o.Groups.Flows() || !o.Stream.MarkBefore(&mark, id, fields, m.NodeLimits()) {
 		return false
 	}
-	m.saved.marks = append(m.saved.marks, mark)
-	m.saved.keys = append(m.saved.keys, savedKey{home: o.home, now: o, how: savedMark})
+	m.saved.marks.push(mark)
+	m.saved.keys.push(savedKey{home: o.home, now: o, how: savedMark})
 	m.changePart(o)
 	return true
 }
@@ -199,7 +200,7 @@ func (s *savepoint) bytes(o *Object, from, n int) {
 	size, form := len(o.str), o.form
 	from = min(from, size)
 	old := bytes.Clone(o.str[from:min(from+n, size)])
-	s.keys = append(s.keys, savedKey{home: o.home, now: o, how: savedUndo, undo: func(o *Object) {
+	s.keys.push(savedKey{home: o.home, now: o, how: savedUndo, undo: func(o *Object) {
 		o.grow(size) // copies the bytes if an image shares them
 		copy(o.str[from:], old)
 		o.str, o.form = o.str[:size], form
@@ -209,7 +210,7 @@ func (s *savepoint) bytes(o *Object, from, n int) {
 // created records that the key of o did not exist before.
 func (s *savepoint) created(o *Object) {
 	o.saved = true
-	s.keys = append(s.keys, savedKey{home: o.home, now: o})
+	s.keys.push(savedKey{home: o.home, now: o})
 }
 
 // saveDatabases keeps the list of databases. Call it before databases are replaced or swapped.

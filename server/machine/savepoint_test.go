@@ -209,7 +209,7 @@ func TestSavepointCopiesNoStreamForAnAppend(t *testing.T) {
 	x.m.Savepoint()
 	x.do(add)
 	x.do(on(XTrim, "s").with(TrimMaxLen|TrimApprox, 1))
-	if s := &x.m.saved; len(s.images) != 0 || len(s.marks) != 1 {
-		t.Errorf("%d images and %d marks, want one mark", len(s.images), len(s.marks))
+	if s := &x.m.saved; s.images.len() != 0 || s.marks.len() != 1 {
+		t.Errorf("%d images and %d marks, want one mark", s.images.len(), s.marks.len())
 	}
 }
