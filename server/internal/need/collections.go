@@ -2,6 +2,7 @@ package need
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/streamd/streamd/server/internal/room"
@@ -54,8 +55,8 @@ func listMove(r Request) int64 {
 	return size + n*sliceBytes
 }
 
-// setPop counts the nodes that are copied, because the reply keeps an image of the set. The members
-// are all over the set, so some thousand of them touch most nodes.
+// setPop counts the reply, or the new set. An undo keeps the old leaves too. The members are all over
+// the set, so some thousand of them touch most leaves.
 func setPop(r Request) int64 {
 	count := r.Op.N[machine.PopCount]
 	if count <= 1 {
@@ -66,11 +67,21 @@ func setPop(r Request) int64 {
 	if count >= all || size < room.MinAskedBytes {
 		return 0
 	}
-	if left := all - count; left*5 <= count { // the others make a new set
-		count = left
+	left := all - count
+	if left*5 <= count { // the others make a new set
+		_, size = r.elements(r.Op.Key, 4*left)
+		return size
 	}
-	_, size = r.elements(r.Op.Key, 4*count)
-	return size
+	if !r.Undoable {
+		return r.replied(size)
+	}
+	const leafMembers, inlineBytes, sharedBytes = 48, 300, 40
+	memberBytes := size / count
+	if memberBytes > inlineBytes { // the copy of a leaf shares long members
+		memberBytes = sharedBytes
+	}
+	touched := 1 - math.Pow(float64(left)/float64(all), leafMembers)
+	return r.replied(size) + int64(touched*float64(all*memberBytes))
 }
 
 func sortedSetPop(r Request) int64 {

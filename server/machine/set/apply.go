@@ -1,6 +1,8 @@
 package set
 
 import (
+	"math"
+
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/choice"
@@ -160,7 +162,11 @@ func applyPop(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Result
 		chosen := choice.Many(uint64(op.N[machine.PopSeed]), s.Len(), false)
 		if w != nil {
 			rest := choice.Rest{From: chosenTexts{s}, Choice: chosen, Left: int64(count)}
-			rest.Put(w)
+			if s.leavesFew(count) {
+				rest.Put(w)
+			} else { // beside an image, each removal would copy a whole leaf
+				rest.Append(w, math.MaxInt)
+			}
 		}
 		s.RemoveRanks(chosen.Sorted(count), &l)
 	}

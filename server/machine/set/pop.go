@@ -32,7 +32,7 @@ func (s *Set) RemoveRank(rank int, see func(text []byte)) {
 // RemoveRanks removes the members with these ranks. The ranks are in ascending order and do not
 // cover the whole set.
 func (s *Set) RemoveRanks(ranks []int, l *Limits) {
-	if n := s.Len(); s.form == formMany && (n-len(ranks))*5 <= len(ranks) {
+	if s.leavesFew(len(ranks)) {
 		s.keepOthers(ranks, l)
 		return
 	}
@@ -40,6 +40,9 @@ func (s *Set) RemoveRanks(ranks []int, l *Limits) {
 		s.RemoveRank(ranks[i], nil)
 	}
 }
+
+// leavesFew reports whether the removal of so many members makes a new set.
+func (s *Set) leavesFew(count int) bool { return s.form == formMany && (s.Len()-count)*5 <= count }
 
 // keepOthers is RemoveRanks for the case that only a few members remain. Like Redis, it puts them
 // into a new set, which is a listpack if it is small enough.
