@@ -171,6 +171,6 @@ func (d *diskReads) runScriptCall(c *call, run func()) bool {
 	for i, arg := range c.args {
 		args[i] = bytes.Clone(arg)
 	}
-	d.scriptMiss = dryRun{shard: sh, db: c.s.DB, commands: []session.Queued{{Args: args, Spec: c.spec}}}
+	d.scriptMiss = dryRun{shard: sh, db: c.s.DB, commands: []session.Queued{{Args: args, Spec: c.spec}}, piece: c.s.W.Piece}
 	return false
 }

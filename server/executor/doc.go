@@ -37,6 +37,7 @@
 //	timedWork, expiry  make the changes that fall due in streams; delete expired keys and fields
 //	diskReads          loads the blocks of bundles that a command or other work needs
 //	backPressure       delays or refuses writes that outrun memory, the disk or a snapshot
+//	backstops          refuse the state of connections that the process has no memory for
 //	shedding           deletes finished entries and history early when room is short
 //	diskShedding       the part of shedding that pays for additions on a crowded disk
 //	splits, slotRules  split shards; enforce the slot rules and find stray keys

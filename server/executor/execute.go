@@ -254,6 +254,10 @@ func (ex *Executor) block(c *call, op *machine.Op, blockMS int64) Outcome {
 		op.Nothing(&c.s.W)
 		return Done
 	}
+	if !ex.backstops.mayRegister(op.Args, 0) {
+		c.s.W.Error(memwatch.ErrProcessFull)
+		return Done
+	}
 	ex.parked.park(c.s, c.spec, c.shard, op, blockMS)
 	return Parked
 }
@@ -293,8 +297,13 @@ func (ex *Executor) remember(c *call) {
 	}
 	keys, err := spec.KeysOf(c.args, c.keys[:0])
 	c.keys = keys[:0]
-	if err == nil {
-		ex.node.Tracking.Remember(s, keys)
+	if err != nil {
+		return
+	}
+	tracking := ex.node.Tracking
+	tracking.Remember(s, keys)
+	if tracking.Keys() > fewKeys && !ex.backstops.mayRegister(keys, fewKeys) {
+		tracking.Flushed() // clients then drop their caches, which frees the table
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -41,6 +42,10 @@ func (ex *Executor) dispatch(c *call) Outcome {
 		if err := admitLarge(ex, c, cost, away); err != nil {
 			return turnAwayLarge(ex, c, err)
 		}
+	}
+	if spec.Local != nil && !ex.backstops.mayKeep(c, cost) {
+		ex.reject(s, spec, memwatch.ErrProcessFull)
+		return Done
 	}
 	if c.shard.ShortOfRoom() {
 		if err := roomFor(c); err != nil {

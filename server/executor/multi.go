@@ -40,6 +40,11 @@ func (ex *Executor) runStep(c *call) Outcome {
 			s.W.Error(resp.Error("ERR WATCH inside MULTI is not allowed"))
 			return Done
 		}
+		if !ex.backstops.mayRegister(c.args[1:], len(s.Watching)) {
+			s.WatchDirty = true // a pipeline must not run its transaction unguarded
+			s.W.Error(memwatch.ErrProcessFull)
+			return Done
+		}
 		for _, key := range c.args[1:] {
 			ex.node.Watches.Add(s, s.DB, key)
 		}
@@ -74,7 +79,7 @@ func (ex *Executor) queue(c *call, cost int) {
 		s.Conn.Close("transaction larger than client-query-buffer-limit", true)
 		return
 	}
-	if cost >= stagedCommand && !ex.pressure.roomToCopy(cost) {
+	if cost >= stagedCommand && !ex.pressure.roomToCopy(cost) || !ex.backstops.mayQueue(c, cost) {
 		ex.reject(s, c.spec, memwatch.ErrProcessFull)
 		return
 	}
@@ -110,6 +115,7 @@ func (ex *Executor) exec(c *call) {
 	dirty, watched := s.MultiDirty, s.WatchDirty
 	queue, room := s.Queue, s.QueueRoom
 	tx := transaction{c.shard.FrameBytes(), c.shard.MaxCommand() - s.QueueBytes}
+	reply := newExecReply(s, ex.memory)
 	ex.discard(s)
 	switch {
 	case dirty:
@@ -125,7 +131,7 @@ func (ex *Executor) exec(c *call) {
 	ex.begin(c, tx)
 	s.Deny = true
 	failures := s.W.Failed
-	s.W.Array(len(queue))
+	reply.begin()
 	spec, args := c.spec, c.args
 	for _, q := range queue {
 		c.spec, c.args = q.Spec.(*command.Spec), q.Args
@@ -133,10 +139,14 @@ func (ex *Executor) exec(c *call) {
 			if err := ex.permissions.permitQueued(c); err != nil {
 				s.W.Error(err)
 				ex.node.Stats.Error(s.W.LastError.Code())
+				reply.keep(c.spec)
 				continue
 			}
 		}
 		ex.runTimed(c, shard.CostBytes(q.Args))
+		if !reply.keep(c.spec) {
+			ex.node.Stats.Error(s.W.LastError.Code())
+		}
 	}
 	c.spec, c.args = spec, args
 	s.W.Failed = failures // the errors are counted already, and do not make EXEC fail

@@ -3,8 +3,10 @@ package executor
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
@@ -143,14 +145,27 @@ func (b *backPressure) reserve(c *call, bytes int64) {
 const errScriptReply resp.Error = "OOM a command of the script has a larger reply than the process has memory for: " +
 	"read smaller parts."
 
-// deferLongReply lets the next command of a script put off a long reply, for joinReply. Entries on
-// disk can be read only during the command.
+// deferLongReply lets the next command of a script put off a long reply, for joinReply. That has to
+// stall for entries on disk, so they are put off only if the whole reply might not fit.
 func (r *runningScript) deferLongReply(spec *command.Spec) {
 	w := &r.c.s.W
-	w.Piece = 0
-	if r.ex.disk.shared == nil || spec.Cats&command.CatStream == 0 {
-		w.Piece = choice.ScriptPiece
+	w.Piece = choice.ScriptPiece
+	if r.ex.disk.shared != nil && spec.Cats&command.CatStream != 0 {
+		w.Piece = int(min(r.ex.memory.ReplyBytes(0)/2, math.MaxInt))
 	}
+}
+
+// runJoined runs the next command of a script, and leaves its whole reply in the session's writer.
+func (r *runningScript) runJoined() time.Duration {
+	took := r.ex.runSampled(r.c)
+	if len(r.c.s.W.Gaps) == 0 {
+		return took
+	}
+	if r.ex.disk.shared != nil {
+		r.ex.disk.reader.Stall()
+	}
+	r.joinReply()
+	return took
 }
 
 // joinReply fills the gaps of a reply, or ends the script. After each piece it asks for the size

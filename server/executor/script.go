@@ -57,7 +57,8 @@ type runningScript struct {
 	lastWrite uint64
 	lastShard int
 
-	slots scriptSlots
+	slots  scriptSlots
+	growth scriptGrowth
 }
 
 // nextScript returns the memory for the next script.
@@ -67,6 +68,10 @@ func (ex *Executor) nextScript() *runningScript {
 		r.run = script.Run{
 			Call: r.call, MayCall: r.mayCall, Log: ex.logScript,
 			Failed: func(err resp.Error) { ex.node.Stats.Error(err.Code()) },
+			Fits: func(bytes int64) bool {
+				fits, _ := ex.memory.Fits(bytes)
+				return fits
+			},
 		}
 		ex.script = r
 	}
@@ -77,6 +82,7 @@ func (ex *Executor) nextScript() *runningScript {
 // have changed yet.
 func (r *runningScript) begin() {
 	r.lastWrite, r.lastShard = r.c.s.LastWrite, r.c.s.LastShard
+	r.growth = scriptGrowth{before: r.c.shard.Machine.SizeBytes()}
 	r.c.shard.Savepoint()
 	r.ex.node.Savepoint()
 }
@@ -127,6 +133,12 @@ func (ex *Executor) eval(c *call) {
 	ended := ex.node.Scripts.Run(sc, &r.run, &r.output)
 	s.W, r.output = r.output, resp.Writer{}
 	r.run.Keys, r.run.Args, r.run.Replies = nil, nil, nil
+	if !ended && r.changed && r.growth.overfills(c.shard.Machine.SizeBytes(), ex.memory) {
+		ended = true
+		s.W.Rewind(replyAt)
+		s.W.Error(errScriptGrows)
+		ex.node.Stats.Error(s.W.LastError.Code())
+	}
 	r.end(ended)
 	if r.changed && !ended {
 		unquoteOOM(&s.W, replyAt)
@@ -242,16 +254,13 @@ func (r *runningScript) call(args [][]byte) {
 	r.deferLongReply(spec)
 	var took time.Duration
 	if ex.disk.shared == nil {
-		took = ex.runSampled(c)
-	} else if !ex.disk.runScriptCall(c, func() { took = ex.runSampled(c) }) {
+		took = r.runJoined()
+	} else if !ex.disk.runScriptCall(c, func() { took = r.runJoined() }) {
 		r.run.Stop(errScriptWaits)
 		return
 	}
 	if size := c.shard.FrameBytes(); size > r.grantedLog {
 		r.run.LogBytes = size
-	}
-	if len(s.W.Gaps) > 0 {
-		r.joinReply()
 	}
 	failed := s.W.Failed != failures
 	if failed {
@@ -259,6 +268,7 @@ func (r *runningScript) call(args [][]byte) {
 		r.mayGoOn()
 	} else if spec.Flags&command.Write != 0 || spec.Traits.Has(command.Publishes) {
 		r.changed = true
+		r.growth.note(spec)
 	}
 	ex.node.Stats.Calls(spec.ID, 1, took, failed)
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {

@@ -167,6 +167,7 @@ func (ex *Executor) watchMemory() {
 	used := ex.memory.Used()
 	ex.node.Stats.Memory(used)
 	ex.memory.Tick(used, ex.uptime)
+	shrinkScripts(ex.node.Scripts, ex.memory)
 }
 
 // countedAtOnce is how many keys one tick looks at for stream-stats. This takes a millisecond or

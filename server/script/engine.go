@@ -18,12 +18,18 @@ const (
 	// maxBytes bounds the text of all that SCRIPT LOAD keeps.
 	maxBytes = 64 << 20
 
+	// fewBytes of text may be kept however full the process is. The scripts of job libraries fit.
+	fewBytes = 1 << 20
+	// compiledFactor is about how much more memory a script takes than its text.
+	compiledFactor = 8
+
 	sourceName = "user_script" // what errors call a script
 )
 
 const (
 	errTooLong resp.Error = "ERR a script can have 256 KiB"
 	errTooMany resp.Error = "ERR scripts of 64 MiB are loaded, which is the most: SCRIPT FLUSH removes them"
+	errNoSpace resp.Error = "OOM the process has no memory for another script: SCRIPT FLUSH removes the loaded ones"
 )
 
 // Script is a script that was compiled, or a function of a library, which has no SHA and no Text.
@@ -44,13 +50,18 @@ func (s *Script) Name() string { return s.name }
 
 // Engine keeps scripts and runs them. Owner: whoever holds the node's lock.
 type Engine struct {
-	byText  map[string]*Script
-	bySHA   map[string]*Script
-	evals   *list.List // of *Script, the one used last at the back
-	bytes   int        // of all texts
-	evicted int64
-	env     *environment // made for the first script
-	declare Flags        // that any of the scripts has declared since Flush
+	// Admits reports whether the process may keep so many more bytes. It may be nil.
+	Admits func(bytes int) bool
+
+	byText map[string]*Script
+	bySHA  map[string]*Script
+	evals  *list.List // of *Script, the one used last at the back
+	bytes  int        // of all texts
+	// evalBytes is the part of bytes that came with EVAL.
+	evalBytes int
+	evicted   int64
+	env       *environment // made for the first script
+	declare   Flags        // that any of the scripts has declared since Flush
 
 	libraryEnv *environment                  // made for the first function
 	libraries  map[*library.Library][]Script // the functions of each library that was called
@@ -66,6 +77,7 @@ func New() *Engine {
 // Flush forgets all scripts (SCRIPT FLUSH).
 func (e *Engine) Flush() {
 	e.byText, e.bySHA, e.evals, e.bytes, e.declare = map[string]*Script{}, map[string]*Script{}, list.New(), 0, 0
+	e.evalBytes = 0
 }
 
 // Load returns the script with a text, compiled. keep makes it stay until Flush (SCRIPT LOAD); otherwise it goes when 500 others have been
@@ -81,6 +93,13 @@ func (e *Engine) Load(text []byte, keep bool) (*Script, error) {
 	case keep && e.bytes+len(text) > maxBytes:
 		return nil, errTooMany
 	}
+	if e.bytes > fewBytes && e.Admits != nil && !e.Admits(compiledFactor*len(text)) {
+		before := e.bytes
+		e.Shrink()
+		if keep && e.bytes == before {
+			return nil, errNoSpace
+		}
+	}
 	s, err := e.compile(string(text))
 	if err != nil {
 		return nil, err
@@ -93,8 +112,17 @@ func (e *Engine) Load(text []byte, keep bool) (*Script, error) {
 	e.declare |= s.Flags
 	if !keep {
 		s.place = e.evals.PushBack(s)
+		e.evalBytes += len(s.Text)
 	}
 	return s, nil
+}
+
+// Shrink drops the scripts that came with EVAL, because memory is short. A few that were used last
+// stay, and so do all of SCRIPT LOAD.
+func (e *Engine) Shrink() {
+	for e.evalBytes > fewBytes {
+		e.evict(e.evals.Front().Value.(*Script))
+	}
 }
 
 func (e *Engine) evict(s *Script) {
@@ -102,6 +130,7 @@ func (e *Engine) evict(s *Script) {
 	delete(e.byText, s.Text)
 	delete(e.bySHA, s.SHA)
 	e.bytes -= len(s.Text)
+	e.evalBytes -= len(s.Text)
 	e.evicted++
 }
 
@@ -111,6 +140,7 @@ func (e *Engine) use(s *Script, keep bool) {
 	case s.place == nil:
 	case keep:
 		e.evals.Remove(s.place)
+		e.evalBytes -= len(s.Text)
 		s.place = nil
 	default:
 		e.evals.MoveToBack(s.place)

@@ -30,6 +30,8 @@ type Run struct {
 	// MaxBytes bounds each string and the reply. MaxHeapBytes ends the script when the process has
 	// more live bytes; Call may raise it. With 0, only the fixed limits hold.
 	MaxBytes, MaxHeapBytes int64
+	// Fits reports whether the whole process has memory for so many more bytes. It may be nil.
+	Fits func(bytes int64) bool
 	// LogBytes is the size of the script's entry in the log so far, which Call updates. The heap
 	// keeps room for a copy of it.
 	LogBytes int
@@ -108,6 +110,7 @@ func (v *environment) startWatch(r *Run) {
 		v.state.MaxString = int(min(r.MaxBytes, int64(longestBytes)))
 	}
 	v.dog.maxHeap.Store(uint64(r.MaxHeapBytes))
+	v.dog.fits = r.Fits
 	v.dog.start(r.Limit)
 }
 
@@ -181,6 +184,7 @@ func (v *environment) ask(args [][]byte) lua.Value {
 		v.dog.maxHeap.Store(limit)
 	}
 	v.dog.keepRoom(r.LogBytes)
+	v.dog.countArguments(len(args))
 	v.state.Count(len(r.Replies.Buf))
 	reply := replyReader{v.state, r.Replies.Buf}
 	if cap(r.Replies.Buf) > largeReply {

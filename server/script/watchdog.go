@@ -34,7 +34,9 @@ type watchdog struct {
 	ask     atomic.Bool   // the goroutine that runs the script is to call check
 	maxHeap atomic.Uint64 // see Run.MaxHeapBytes
 
-	bufferMiB int // at the last keepRoom
+	bufferMiB int              // at the last keepRoom
+	arguments int              // of commands since countArguments last measured
+	fits      func(int64) bool // see Run.Fits
 
 	most  uint64                       // maxGrowth, but in tests
 	clock func() time.Time             // likewise time.Now
@@ -91,6 +93,7 @@ func (d *watchdog) check() error {
 func (d *watchdog) start(limit time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.arguments = 0
 	d.active, d.limit, d.looked, d.passed, d.next = true, limit, time.Time{}, 0, 0
 	if d.fresh, d.reason = d.armed, nil; !d.armed {
 		d.armed = true
@@ -154,7 +157,7 @@ func (d *watchdog) look() {
 		d.endLocked(errors.New("Script killed: it took more than 1 GiB of memory"))
 		return
 	}
-	if d.limit > 0 && d.passed >= d.next || d.exceedsHeap(size) {
+	if d.limit > 0 && d.passed >= d.next || d.maxHeap.Load() > 0 {
 		d.ask.Store(true)
 	}
 }
@@ -185,8 +188,8 @@ func (d *watchdog) exceedsHeap(size uint64) bool {
 }
 
 // errNoMemory ends a script that has reached Run.MaxHeapBytes.
-const errNoMemory resp.Error = "ERR Script killed: it took more than a quarter of the memory that the process had left" +
-	": work on smaller parts, or add memory"
+const errNoMemory resp.Error = "ERR Script killed: it took more than three quarters of the memory that the process " +
+	"had left, with its undo: work on smaller parts, or add memory"
 
 // freeAfter frees the memory of a script that was ended for its size. Until the next collection,
 // the server would count it as live, and refuse writes.
@@ -215,13 +218,27 @@ func (d *watchdog) keepRoom(bufferBytes int) {
 	}
 }
 
-// checkHeap ends the script if the heap has no room for more bytes, even without its garbage.
-func (d *watchdog) checkHeap(more uint64) {
-	if !d.exceedsHeap(heapBytes() + more) {
-		return
+// measuredArguments is after how many arguments of commands the heap is measured. Each may name a
+// key that the undo keeps, and a look may come too late for those.
+const measuredArguments = 1000
+
+func (d *watchdog) countArguments(n int) {
+	d.arguments += n
+	if d.arguments >= measuredArguments {
+		d.arguments = 0
+		d.allocate(0)
 	}
-	runtime.GC()
-	if d.exceedsHeap(heapBytes() + more) {
+}
+
+// checkHeap ends the script if the process has no room for more bytes, even without its garbage.
+func (d *watchdog) checkHeap(more uint64) {
+	exceeds := d.exceedsHeap(heapBytes() + more)
+	if exceeds {
+		runtime.GC()
+		exceeds = d.exceedsHeap(heapBytes() + more)
+	}
+	// The runtime's own memory and its partly used spans are no part of the heap's size.
+	if exceeds || d.maxHeap.Load() > 0 && d.fits != nil && !d.fits(int64(more)) {
 		d.endLocked(errNoMemory)
 	}
 }

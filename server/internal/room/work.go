@@ -23,6 +23,8 @@ const (
 	OldLog   // the log stays until the next automatic snapshot, and after it for other nodes
 	Letters  // ops add dead letters, results of totals and indexes, see Budget.OpBytes
 	Replies  // output waits for slow readers, see Budget.OutputStage
+
+	Registrations // clients keep watched keys, subscriptions, blocked reads and scripts, see SpareBytes
 )
 
 // Verdict says whether work may go on.
@@ -56,6 +58,8 @@ var rules = [...]struct{ memoryBounds, memoryStops, diskStops Stage }{
 	Replies:    {Tight, Critical, never},
 	OldLog:     {never, never, Tight},
 	Letters:    {Overfull, never, Critical},
+
+	Registrations: {never, never, never},
 }
 
 // InMemory returns the verdict for a stage of the memory.

@@ -1,0 +1,30 @@
+package room
+
+import "math"
+
+// BackstopBytes is how much work may take between two measurements of the process.
+const BackstopBytes = 256 << 10
+
+// SpareBytes returns what work has to leave of the bytes that ResultFits grants. Only work that ends
+// by itself may take the process beyond the collector's limit.
+func (w Work) SpareBytes(limit int64) int64 {
+	if w == Registrations {
+		return limit / 100 * criticalPercent
+	}
+	return 0
+}
+
+// jobPercent is how much scripts that take jobs may add to the stage Critical.
+const jobPercent = 2
+
+// ScriptDataBytes returns the size of keys and values above which a script that has added to them is
+// undone. A script that takes a job may go further, so that other scripts cannot stop the workers.
+func (b Budget) ScriptDataBytes(takesJob bool) int64 {
+	switch {
+	case b.Limit == 0:
+		return math.MaxInt64
+	case takesJob:
+		return b.Above(Critical) + b.Limit/100*jobPercent
+	}
+	return b.Above(Critical)
+}
