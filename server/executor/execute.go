@@ -37,7 +37,9 @@ func (ex *Executor) Execute(s *session.Session, args [][]byte) Outcome {
 	c := &ex.call
 	c.s, c.args, c.shard, c.placed, c.seen, c.changes = s, args, ex.shards[0], false, 0, false
 	c.cross, s.FollowerReads.Waiting = false, false
+	changes := c.shard.Changes()
 	out := ex.dispatch(c)
+	c.changes = c.changes || !ex.several() && c.shard.Changes() != changes
 	if s.Task != 0 && out != Again {
 		ex.tasks.begun(s)
 	}
@@ -64,8 +66,8 @@ func (ex *Executor) Execute(s *session.Session, args [][]byte) Outcome {
 
 // answered counts the reply that was just written to s, or drops it if CLIENT REPLY asks for that.
 // The argument before is the length of the writer before that reply. With several shards, seen has
-// a bit for each shard that the reply depends on, and changes is true if the command may have
-// changed those shards.
+// a bit for each shard that the reply depends on. changes is true if the command may have changed
+// data.
 func (ex *Executor) answered(s *session.Session, before int, seen uint64, changes bool) {
 	switch {
 	case s.W.Len() <= before:
@@ -73,6 +75,7 @@ func (ex *Executor) answered(s *session.Session, before int, seen uint64, change
 		s.W.Rewind(before)
 	default:
 		s.Answers++
+		s.AnswersWrite = s.AnswersWrite || changes
 		if ex.several() {
 			s.Note(seen, 1, changes)
 		}

@@ -73,6 +73,10 @@ func (k *chunk) dropLater() { k.later, k.laterText, k.laterKeeps = nil, 0, 0 }
 // owes reports whether the connection has unsent output.
 func (c *conn) owes() bool { return !c.isEmpty() || len(c.queue) > 0 }
 
+// owesWrite reports whether the unsent output may answer a write, and so hold the only copy of
+// removed data. The caller holds the lock.
+func (c *conn) owesWrite() bool { return c.afterWrite || c.s.AnswersWrite }
+
 // waiting returns how many bytes of output have been generated but not sent.
 func (c *conn) waiting() int { return c.text() + c.queueText }
 
@@ -252,6 +256,9 @@ func (c *conn) caughtUp() {
 	}
 	if int64(chunks) != c.shownChunks.Load() {
 		c.shownChunks.Store(int64(chunks))
+	}
+	if chunks == 0 && !c.forwarder.busy() {
+		c.afterWrite = false
 	}
 	if c.slow && chunks == 0 {
 		c.softSince = time.Time{}

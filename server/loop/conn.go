@@ -64,6 +64,7 @@ type conn struct {
 	outputBytes int  // unsent bytes that the memory watch counts
 	joinedBytes int  // text in the gaps of the replies that go on
 	hasShared   bool // some unsent text may be shared
+	afterWrite  bool // a write was answered or forwarded since all output was last sent
 
 	events      uint32 // what the poller was last told to watch
 	readable    bool   // the poller said so

@@ -48,6 +48,10 @@
 // counted, so the loop measures the heap while any socket is full. laggards.go decides which of
 // those clients are disconnected.
 //
+// The reply to a write may hold the only copy of what the write removed. So a stalled client that
+// has only read gives way to producers, but one whose output answers a write goes only to save the
+// process, and last. The mark is on the connection, and lasts until all its output is sent.
+//
 // # Shared output
 //
 // A published message, an invalidation or a line of MONITOR may go to thousands of clients. It is

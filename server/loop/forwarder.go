@@ -136,6 +136,7 @@ func (c *conn) forward(args [][]byte) {
 		r.leave() // idle, but watched keys
 	}
 	r.node, r.addr, r.secure = h.Node, h.Addr, h.TLS
+	c.afterWrite = c.afterWrite || h.Writes
 	r.setAside()
 	c.Flush() // it gets its release point, and pump is called
 	st := step{hop: *h, from: len(r.text), commands: max(len(h.Batch), 1), came: c.came}

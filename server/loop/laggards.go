@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -11,6 +12,9 @@ import (
 
 // probeEvery is how often the sockets of laggards are checked for progress.
 const probeEvery = 100 * time.Millisecond
+
+// minFreedShare is the part of the memory limit that dropWorkers frees before it measures again.
+const minFreedShare = 50
 
 // laggards are the connections of a loop whose socket was full, and that have not caught up since.
 // Except for add, the caller of each method holds the executor's lock.
@@ -60,10 +64,22 @@ func (g *laggards) review() {
 	if g.wanted {
 		g.DropStalled()
 	}
-	// Images may retain any amount.
-	if room.Replies.InMemory(memory.OutputStage(math.MaxInt64/2)) == room.Stops {
+	if g.endangers(imageBytes) {
 		g.dropGrowing(now)
 	}
+	for g.endangers(imageBytes) {
+		if !g.dropWorkers(now) {
+			break
+		}
+	}
+}
+
+// imageBytes stands for the size of an image, which may retain any amount.
+const imageBytes = math.MaxInt64 / 2
+
+// endangers reports whether the counted output and so many more bytes endanger the process.
+func (g *laggards) endangers(uncounted int64) bool {
+	return room.Replies.InMemory(g.l.executor.Memory().OutputStage(uncounted)) == room.Stops
 }
 
 // probe forgets the clients that have caught up, and notes the progress of the others. A socket
@@ -81,25 +97,52 @@ func (g *laggards) probe(now time.Time) {
 		}
 		c.lag.unacked = left
 	}
-	g.stalls = slices.ContainsFunc(g.list, func(c *conn) bool { return c.retainsMuch() && c.stalled(now) })
+	g.stalls = slices.ContainsFunc(g.list, func(c *conn) bool { return c.givesWay(now) })
 }
 
 // dropGrowing disconnects the clients that back pressure does not stop: those with much output that
 // still grows, and stalled readers of an image.
 func (g *laggards) dropGrowing(now time.Time) {
-	memory, total, shared := g.l.executor.Memory(), 0, 0
+	total, shared := 0, 0
 	for _, c := range g.list {
 		total += c.waiting()
 		shared += max(c.waiting()-c.outputBytes, 0)
 	}
-	stops := room.Replies.InMemory(memory.OutputStage(int64(shared))) == room.Stops
+	stops := g.endangers(int64(shared))
 	g.drop(func(c *conn) bool {
 		before := c.lag.bytes
 		c.lag.bytes = c.waiting()
 		pauses := c.mayWait() && c.unasked > c.lag.bytes/2
 		grows := !pauses && c.lag.bytes > max(before, 2*keepOut) && c.lag.bytes >= total/len(g.list)
-		return stops && grows || c.stalled(now) && c.readsImage()
+		return stops && grows || c.givesWay(now) && c.readsImage()
 	})
+}
+
+// dropWorkers disconnects the largest stalled clients whose output answers a write, and reports
+// whether there were any. It is the last resort, because the data that they have removed is lost.
+func (g *laggards) dropWorkers(now time.Time) bool {
+	var stalled []*conn
+	uncounted := 0
+	for _, c := range g.list {
+		if c.owesWrite() && c.retainsMuch() && c.stalled(now) {
+			stalled = append(stalled, c)
+			uncounted += max(c.retainedBytes()-c.outputBytes, 0)
+		}
+	}
+	if !g.endangers(int64(uncounted)) {
+		stalled = slices.DeleteFunc(stalled, func(c *conn) bool { return !c.readsImage() })
+	}
+	if len(stalled) == 0 {
+		return false
+	}
+	slices.SortFunc(stalled, func(a, b *conn) int { return cmp.Compare(b.retainedBytes(), a.retainedBytes()) })
+	chosen := map[*conn]bool{}
+	lacking := g.l.executor.Memory().OwnBudget().Limit / minFreedShare
+	for i := 0; i < len(stalled) && lacking >= 0; i++ {
+		chosen[stalled[i]] = true
+		lacking -= int64(stalled[i].retainedBytes())
+	}
+	return g.drop(func(c *conn) bool { return chosen[c] })
 }
 
 // DropStalled implements memwatch.Readers.
@@ -117,13 +160,22 @@ func (g *laggards) DropStalled() bool {
 	}
 	g.searched = g.l.turn
 	now := time.Now()
-	return g.drop(func(c *conn) bool { return c.retainsMuch() && c.stalled(now) })
+	return g.drop(func(c *conn) bool { return c.givesWay(now) })
 }
 
 // Dropping implements memwatch.Readers.
 func (g *laggards) Dropping() bool { return g.wanted }
 
+// givesWay reports whether a laggard is disconnected before a write is refused. The client can
+// repeat its commands, because they have only read.
+func (c *conn) givesWay(now time.Time) bool {
+	return !c.owesWrite() && c.retainsMuch() && c.stalled(now)
+}
+
 func (c *conn) retainsMuch() bool { return c.goesOn() || c.waiting() > keepOut }
+
+// retainedBytes estimates the memory of the unsent output.
+func (c *conn) retainedBytes() int { return c.waiting() + c.laterKeeps + c.queueKeeps }
 
 // drop disconnects the chosen laggards, and reports whether there were any.
 func (g *laggards) drop(chosen func(*conn) bool) (dropped bool) {

@@ -37,6 +37,8 @@ func (c *conn) doubt() {
 
 // take moves what is in the session's writer to the output, to leave once index is settled. Under the lock.
 func (c *conn) take(index uint64) {
+	c.afterWrite = c.owesWrite()
+	c.s.AnswersWrite = false
 	c.takeShared(index)
 	if c.forwarder.busy() {
 		if c.forwarder.seal(index); len(c.forwarder.steps) > 0 {
@@ -304,9 +306,10 @@ func (l *Loop) checkSlow() {
 }
 
 // isStuck tells whether the client has taken no byte for stuckFor while a reply goes on, and sent none. The socket says so: one with a
-// large buffer is reported writable only after much was taken.
+// large buffer is reported writable only after much was taken. The reply to a write may wait for ever
+// unless it reads an image, because it then retains only its own size.
 func (c *conn) isStuck(now time.Time) bool {
-	if !c.wantOut || !c.goesOn() {
+	if !c.wantOut || !c.goesOn() || c.owesWrite() && !c.readsImage() {
 		c.stuckAt = -1
 		return false
 	}

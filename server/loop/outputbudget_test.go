@@ -1,13 +1,16 @@
 package loop_test
 
 import (
+	"bytes"
 	"fmt"
 	"io"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -157,4 +160,112 @@ func TestSubscriberCannotTakeTheLastMemory(t *testing.T) {
 		}
 	}
 	t.Error("the subscriber stays connected")
+}
+
+// fillProcess makes the process full but not critical, and waits until the server knows.
+func (r *rig) fillProcess(c *client) {
+	ballast := make([]byte, 16<<20) // dwarfs what the test allocates later
+	r.t.Cleanup(func() { runtime.KeepAlive(ballast) })
+	live := heap()
+	r.memory.Store(min(live/2*3, live+24<<20))
+	for deadline := time.Now().Add(patience); !strings.HasPrefix(c.do("XADD probe MAXLEN 0 * k v"), "-OOM"); {
+		if time.Now().After(deadline) {
+			r.t.Fatal("writes are not refused")
+		}
+	}
+}
+
+// stall sends a command, and reads nothing but the first byte of its reply.
+func (c *client) stall(words ...string) {
+	c.t.Helper()
+	if len(words) > 0 {
+		c.send(words...)
+	}
+	first := make([]byte, 1)
+	if _, err := io.ReadFull(c.conn, first); err != nil {
+		c.t.Fatal(err)
+	}
+	c.in = resp.NewReader(io.MultiReader(bytes.NewReader(first), c.conn))
+}
+
+// untilGone repeats a write until the client with that name is disconnected.
+func (c *client) untilGone(name, write string) {
+	c.t.Helper()
+	for deadline := time.Now().Add(patience); strings.Contains(c.do("CLIENT LIST"), " name="+name+" "); c.do(write) {
+		if time.Now().After(deadline) {
+			c.t.Fatalf("%s stays connected", name)
+		}
+	}
+}
+
+// TestRemovedDataOutlastsProducers: the workers stall before the reader does, so its end shows that
+// they were spared.
+func TestRemovedDataOutlastsProducers(t *testing.T) {
+	r := newRig(t, 2, "dir", t.TempDir(), "appendfsync", "no")
+	x, job := r.client(), strings.Repeat("j", 600<<10)
+	workers := map[string]*client{"woken": r.client(), "transaction": r.client()}
+	workers["woken"].send("BRPOP", "empty", "0")
+	x.untilInfo("blocked_clients", 1)
+	x.want(":1", "RPUSH", "empty", job)
+	workers["woken"].stall()
+
+	x.want(":5", "RPUSH", "list", job, job, job, job, job)
+	x.want(":1", "SADD", "set", job)
+	x.want(":1", "ZADD", "zset", "1", job)
+	x.want("+OK", "MSET", "string", job, "kept", job)
+	x.want("+OK", strings.Fields("XGROUP CREATE s g 0 MKSTREAM")...)
+	x.want(`"1-0"`, "XADD", "s", "1", "job", job)
+	workers["transaction"].want("+OK", "MULTI")
+	workers["transaction"].want("+QUEUED", "LPOP", "list")
+	workers["transaction"].stall("EXEC")
+	for _, line := range []string{
+		"BRPOP list 0", "BLMPOP 0 1 list LEFT", "SPOP set", "ZPOPMIN zset", "GETDEL string",
+		"XREADGROUP GROUP g c NOACK STREAMS s >", "EVAL return(redis.call('LPOP',KEYS[1])) 1 list",
+	} {
+		workers[line] = r.client()
+		workers[line].stall(strings.Fields(line)...)
+	}
+	reader := r.client()
+	reader.want("+OK", "CLIENT", "SETNAME", "reader")
+	reader.want(":1", "INCR", "earlier") // an answered write protects nothing
+	reader.stall("GET", "kept")
+
+	r.fillProcess(x)
+	x.untilGone("reader", "SET k v")
+	for name, worker := range workers {
+		if got := worker.read(); !strings.Contains(got, job) {
+			t.Errorf("%s: %.50s", name, got)
+		}
+	}
+}
+
+func TestForwardedRemovedDataOutlastsProducers(t *testing.T) {
+	f := newForwarding(t, 1)
+	x, worker, reader := f.client(), f.client(), f.client()
+	job := strings.Repeat("j", 400<<10) // more than a socket takes, and less than stops the upstream
+	reply := fmt.Sprintf("$%d\r\n%s\r\n", len(job), job)
+	worker.send("LPOP", "list")
+	f.peers[0].want("LPOP list").answer(t, reply)
+	worker.stall()
+	reader.want("+OK", "CLIENT", "SETNAME", "reader")
+	reader.send("GET", "kept")
+	f.peers[0].want("GET kept").answer(t, reply)
+	reader.stall()
+
+	f.lead(-1)
+	f.fillProcess(x)
+	x.untilGone("reader", "SET k v")
+	if got := worker.read(); !strings.Contains(got, job) {
+		t.Errorf("%.50s", got)
+	}
+}
+
+func TestStalledWorkerCannotTakeTheLastMemory(t *testing.T) {
+	r := newRig(t, 1, "appendfsync", "no")
+	worker, x := r.client(), r.client()
+	x.want(":1", "RPUSH", "list", strings.Repeat("j", 1<<20))
+	worker.want("+OK", "CLIENT", "SETNAME", "worker")
+	worker.stall("LPOP", "list")
+	r.memory.Store(1 << 20)
+	x.untilGone("worker", "PING")
 }

@@ -57,6 +57,8 @@ type Session struct {
 	W resp.Writer // replies and pushes not yet taken by the connection
 	// Answers counts the replies in W: should the log fail, each of them becomes INDOUBT.
 	Answers int
+	// AnswersWrite is true if a reply in W is that of a command that may have changed data.
+	AnswersWrite bool
 	// Shared is output before W that other sessions have as well, of SharedBytes together.
 	Shared      []SharedText
 	SharedBytes int

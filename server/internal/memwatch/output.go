@@ -11,7 +11,8 @@ import (
 
 // Readers are connections whose unsent replies retain memory.
 type Readers interface {
-	// DropStalled disconnects the stalled ones, and reports whether it has freed any memory.
+	// DropStalled disconnects the stalled ones that wait for no reply to a write. It reports whether
+	// it has freed any memory.
 	DropStalled() bool
 	// Dropping reports whether DropStalled has left its work to the goroutine that owns them.
 	Dropping() bool
