@@ -1,0 +1,62 @@
+package capacity
+
+// programRow is a fixed program with a name.
+type programRow struct {
+	name string
+	clientProgram
+}
+
+func newProgramRow(name string, containerMiB int, steps ...programStep) programRow {
+	return programRow{name, clientProgram{containerMiB: containerMiB, steps: steps}}
+}
+
+func (row programRow) withDisk() programRow {
+	row.onDisk = true
+	return row
+}
+
+func scriptOf(parts ...repeated) scriptStep { return scriptStep{parts: parts} }
+
+// keysThenDel deletes keys by a pattern, as cache libraries do.
+var keysThenDel = repeated{lua: `local keys = redis.call('KEYS', 'k:*')
+	for i = 1, #keys, 5000 do redis.call('DEL', unpack(keys, i, math.min(i + 4999, #keys))) end`}
+
+// programRows returns programs that have got a release killed.
+func programRows() []programRow {
+	kilobyte := textOf(1000)
+	dropOldest := repeated{command: "ZREMRANGEBYRANK k 0 0"}
+	window := repeated{command: "ZADD k [<n> <n><text>]", text: kilobyte, times: 400, width: 100}
+	return []programRow{
+		newProgramRow("keys_then_del", 256,
+			repeated{command: "MSET [k:<n> <text>]", text: textOf(60), times: 600, width: 1000},
+			scriptOf(keysThenDel)),
+		newProgramRow("remove_then_add_once", 128,
+			window,
+			scriptOf(dropOldest, repeated{command: window.command, text: kilobyte, first: 1e6, times: 150_000})),
+		newProgramRow("remove_then_add_often", 128,
+			window,
+			scriptStep{
+				parts:  []repeated{dropOldest, {command: window.command, text: kilobyte, first: 1e6, times: 50}},
+				rounds: 3000,
+			}),
+		newProgramRow("multi_of_gets", 128,
+			repeated{command: "MSET [k:<n> <text>]", text: kilobyte, times: 500, width: 100},
+			transactionStep{parts: []repeated{{command: "GET k:<n>", times: 50_000, mayFail: true}}, counted: true}),
+		newProgramRow("script_xrange", 128,
+			repeated{command: "XADD k * f <noise>", text: textOf(4000), times: 50_000},
+			scriptOf(repeated{command: "XRANGE k - +"})).withDisk(),
+		newProgramRow("script_xdelayed", 128,
+			repeated{command: "XADD k DELAY 10h * f <noise>", text: textOf(4000), times: 50_000},
+			scriptOf(repeated{command: "XDELAYED k COUNT 1000000"})).withDisk(),
+		newProgramRow("spop", 128,
+			repeated{command: "SADD k [member:<n>]", times: 1000, width: 1000},
+			repeated{command: "SPOP k 100000"}),
+		newProgramRow("eval_texts", 128,
+			repeated{command: "SCRIPT LOAD return(1)"},
+			repeated{command: "EVAL return#'<n><text>' 0", text: textOf(200_000), times: 700}),
+		newProgramRow("script_load", 128,
+			repeated{command: "SCRIPT LOAD return#'<n><text>'", text: textOf(200_000), times: 700}),
+		newProgramRow("watched_keys", 128,
+			repeated{command: "WATCH [k:<n>]", times: 3000, width: 1000}),
+	}
+}
