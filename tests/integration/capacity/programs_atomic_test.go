@@ -42,9 +42,10 @@ func (s scriptStep) play(r *programRun) error {
 		var err error
 		before := ""
 		if refused {
-			if before, err = r.digest(); err != nil {
-				return err
-			}
+			before, err = r.digest()
+		}
+		if err != nil {
+			return err
 		}
 		accepted, err := r.sendBatch(r.main, [][]string{s.call(round)})
 		if err != nil {

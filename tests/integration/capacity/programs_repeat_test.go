@@ -1,7 +1,6 @@
 package capacity
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 	"strconv"
@@ -12,8 +11,8 @@ import (
 // scripts and transactions.
 type repeated struct {
 	// command has placeholders: <n> counts from first, <text> is text, and <noise> is as long as
-	// text but does not compress. Words in " [ ]" at the end stand there width times, and each time
-	// counts. <space> is a space inside a word.
+	// text but does not compress. Words in brackets stand there width times, and each time counts.
+	// <space> and <newline> stand for these characters inside a word.
 	command string
 	text    string
 	first   int
@@ -47,25 +46,39 @@ func (c repeated) play(r *programRun) error {
 	return err
 }
 
+// covering returns the command with as many repeats as it takes to use about count numbers.
+func (c repeated) covering(count int) repeated {
+	c.width = min(c.width, count)
+	c.times = max(count/max(c.width, 1), 1)
+	return c
+}
+
 // count returns how many numbers one round of the command uses.
 func (c repeated) count() int { return max(c.times, 1) * max(c.width, 1) }
 
-// parts returns the words that stand once in each command, and those that stand width times.
-func (c repeated) parts() (head, tail []string) {
-	once, many, _ := strings.Cut(c.command, " [")
-	return strings.Fields(once), strings.Fields(strings.TrimSuffix(many, "]"))
+// segments yields the runs of words between the brackets, each with how often it stands in a command.
+func (c repeated) segments(yield func(patterns []string, width int) bool) {
+	for i, segment := range strings.Split(strings.ReplaceAll(c.command, "]", "["), "[") {
+		width := 1
+		if i%2 == 1 {
+			width = max(c.width, 1)
+		}
+		if segment != "" && !yield(strings.Fields(segment), width) {
+			return
+		}
+	}
 }
 
 // commands yields the commands of a round. Each round has its own numbers.
 func (c repeated) commands(round int) iter.Seq[[]string] {
-	head, tail := c.parts()
-	width := max(c.width, 1)
 	first := c.first + round*c.count()
 	return func(yield func([]string) bool) {
-		for n := first; n < first+c.count(); n += width {
-			words := c.appendWords(nil, head, n)
-			for i := range width {
-				words = c.appendWords(words, tail, n+i)
+		for n := first; n < first+c.count(); n += max(c.width, 1) {
+			var words []string
+			for patterns, width := range c.segments {
+				for i := range width {
+					words = c.appendWords(words, patterns, n+i)
+				}
 			}
 			if !yield(words) {
 				return
@@ -82,6 +95,7 @@ func (c repeated) appendWords(words, patterns []string, n int) []string {
 		}
 		word = strings.ReplaceAll(word, "<n>", strconv.Itoa(n))
 		word = strings.ReplaceAll(word, "<space>", " ")
+		word = strings.ReplaceAll(word, "<newline>", "\n")
 		words = append(words, strings.ReplaceAll(word, "<text>", c.text))
 	}
 	return words
@@ -90,23 +104,23 @@ func (c repeated) appendWords(words, patterns []string, n int) []string {
 // code returns the same commands in Lua. It needs the variables round and text, and passes each
 // reply to the function got.
 func (c repeated) code() string {
-	head, tail := c.parts()
-	placeholders := strings.NewReplacer("<n>", "' .. n .. '", "<text>", "' .. text .. '", "<noise>", "' .. text .. '")
-	expression := func(word string) string {
-		joined := "'" + placeholders.Replace(word) + "'"
-		return strings.TrimSuffix(strings.TrimPrefix(joined, "'' .. "), " .. ''")
+	if c.lua != "" {
+		return c.lua
 	}
-	var once, many string
-	for _, word := range head {
-		once += expression(word) + ", "
+	variables := strings.NewReplacer("<n>", "' .. n .. '", "<text>", "' .. text .. '", "<noise>", "' .. text .. '")
+	loops := ""
+	for patterns, width := range c.segments {
+		loops += fmt.Sprintf("for n = n, n + %d do\n", width-1)
+		for _, word := range patterns {
+			expression := strings.TrimPrefix("'"+variables.Replace(word)+"'", "'' .. ")
+			loops += "words[#words + 1] = " + strings.TrimSuffix(expression, " .. ''") + "\n"
+		}
+		loops += "end\n"
 	}
-	for _, word := range tail {
-		many += "words[#words + 1] = " + expression(word) + " "
-	}
-	return cmp.Or(c.lua, fmt.Sprintf(`local first = %[1]d + round * %[2]d
+	return fmt.Sprintf(`local first = %[1]d + round * %[2]d
 		for n = first, first + %[2]d - 1, %[3]d do
-			local words = {%[4]s}
-			for n = n, n + %[3]d - 1 do %[5]s end
+			local words = {}
+			%[4]s
 			got(redis.call(unpack(words)))
-		end`, c.first, c.count(), max(c.width, 1), once, many))
+		end`, c.first, c.count(), max(c.width, 1), loops)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -29,9 +30,9 @@ type programRun struct {
 	restarts bool // steps may kill the server and start it again
 
 	main     *kit.Wire
-	wires    []*kit.Wire // all connections, which stay open until the server is killed
-	loaded   []string    // the digests that SCRIPT LOAD has answered
-	refusal  string      // the first error in the current step
+	conns    []net.Conn // all connections, which stay open until the server is killed
+	loaded   []string   // the digests that SCRIPT LOAD has answered
+	refusal  string     // the first error in the current step
 	outcomes []stepOutcome
 }
 
@@ -49,23 +50,30 @@ func startProgramRun(t *testing.T, p clientProgram, binary, name string) *progra
 	return r
 }
 
-func (r *programRun) dial() (*kit.Wire, error) {
+func (r *programRun) connect() (net.Conn, error) {
 	conn, err := suite.DialUnix(r.server.Sock)
 	if err != nil {
 		return nil, err
 	}
-	w := kit.NewWire(conn)
-	r.wires = append(r.wires, w)
-	return w, nil
+	r.conns = append(r.conns, conn)
+	return conn, nil
+}
+
+func (r *programRun) dial() (*kit.Wire, error) {
+	conn, err := r.connect()
+	if err != nil {
+		return nil, err
+	}
+	return kit.NewWire(conn), nil
 }
 
 // end kills the server while its clients are still connected.
 func (r *programRun) end() {
 	r.server.Kill()
-	for _, w := range r.wires {
-		w.Close()
+	for _, conn := range r.conns {
+		_ = conn.Close()
 	}
-	r.wires = nil
+	r.conns = nil
 }
 
 func (r *programRun) play(steps []programStep) error {
@@ -122,8 +130,10 @@ func (r *programRun) explain(err error) error {
 		return fmt.Errorf("the server lives, but: %w", err)
 	}
 	r.server.Kill()
-	log := r.server.Log.String()
-	return fmt.Errorf("the server has ended (%v): %w\n%s", r.server.Cmd.ProcessState, err, log[max(len(log)-600, 0):])
+	if state := r.server.Cmd.ProcessState; state.Exited() {
+		return fmt.Errorf("the server has ended with %v: %w\n%.4000s", state, err, r.server.Log)
+	}
+	return fmt.Errorf("the server was killed: %w", err)
 }
 
 // must runs a command that the server has to answer however full it is.
@@ -238,6 +248,9 @@ func (r *programRun) sendBatch(w *kit.Wire, batch [][]string) (accepted int, err
 	}
 	for _, words := range batch {
 		reply, err := w.Read()
+		for err == nil && reply.Kind == '>' { // an invalidation
+			reply, err = w.Read()
+		}
 		if err != nil {
 			return accepted, fmt.Errorf("no reply to %s: %w", words[0], err)
 		}

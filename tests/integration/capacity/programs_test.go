@@ -10,8 +10,10 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-var releaseBinary = flag.String("release", "",
-	"absolute path of the last release's program for TestMemoryRuleWithPrograms, which else builds it")
+var (
+	programSeeds  = flag.Uint64("programs", 40, "seeds in TestMemoryRuleWithPrograms")
+	releaseBinary = flag.String("release", "", "absolute path of the last release's program, which is built otherwise")
+)
 
 // comparedPeakPercent is the share of the container below which the last release must have stayed
 // for its answer to bind today's server.
@@ -39,6 +41,17 @@ func TestMemoryRuleWithPrograms(t *testing.T) {
 	t.Run("rows", func(t *testing.T) {
 		for _, row := range programRows() {
 			t.Run(row.name, row.try)
+		}
+	})
+	t.Run("piles", func(t *testing.T) {
+		for _, kind := range pileKinds {
+			t.Run(kind.name, kind.program().try)
+		}
+	})
+	t.Run("seeds", func(t *testing.T) {
+		first := suite.Seed(t)
+		for seed := first; seed < first+*programSeeds; seed++ {
+			t.Run(fmt.Sprint(seed), drawProgram(seed).try)
 		}
 	})
 }
