@@ -12,10 +12,17 @@ func (b Budget) OutputStage(output, reserved int64) Stage {
 	switch free := max(b.TemporaryBytes-reserved, 0); {
 	case b.Limit == 0 || output <= free/4:
 		return Ample
-	case output <= free || free > b.Limit/100*criticalPercent:
+	case output <= free || free > b.lastOutputBytes():
 		return Tight
 	}
 	return Critical
+}
+
+// lastOutputBytes returns the part of TemporaryBytes that output must leave free. It is more in a
+// small process, whose runtime needs about as much as that of a large one.
+func (b Budget) lastOutputBytes() int64 {
+	runtimeBytes := min(minHeadroom/2, b.Limit/4) - b.Limit/100*(100-temporaryPercent)
+	return max(b.Limit/100*criticalPercent, runtimeBytes)
 }
 
 // minStall is a pause that any reader may make.
