@@ -35,7 +35,7 @@ func (c repeated) String() string {
 	if c.width > 1 {
 		text += fmt.Sprint(" of width ", c.width)
 	}
-	if c.text != "" {
+	if strings.Contains(c.command, "<text>") || strings.Contains(c.command, "<noise>") {
 		text += fmt.Sprintf(" with a text of %d bytes", len(c.text))
 	}
 	return text

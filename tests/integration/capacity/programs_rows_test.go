@@ -21,7 +21,7 @@ func scriptOf(parts ...repeated) scriptStep { return scriptStep{parts: parts} }
 var keysThenDel = repeated{lua: `local keys = redis.call('KEYS', 'k:*')
 	for i = 1, #keys, 5000 do redis.call('DEL', unpack(keys, i, math.min(i + 4999, #keys))) end`}
 
-// programRows returns programs that have got a release killed.
+// programRows returns programs at the edge of a container. Most of them get 0.7.0 killed.
 func programRows() []programRow {
 	kilobyte := textOf(1000)
 	dropOldest := repeated{command: "ZREMRANGEBYRANK k 0 0"}
@@ -58,5 +58,7 @@ func programRows() []programRow {
 			repeated{command: "SCRIPT LOAD return#'<n><text>'", text: textOf(200_000), times: 700}),
 		newProgramRow("watched_keys", 128,
 			repeated{command: "WATCH [k:<n>]", times: 3000, width: 1000}),
+		newProgramRow("blocked_on_short_keys", 128,
+			waitersStep{clients: 6, part: repeated{command: "BLPOP [k:<n>] 0", width: 100_000}}),
 	}
 }

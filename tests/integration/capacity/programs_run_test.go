@@ -24,10 +24,11 @@ type stepOutcome struct {
 // programRun plays a clientProgram on one server. Its methods return errors instead of failing the
 // test, because the last release is allowed to die.
 type programRun struct {
-	t        *testing.T
-	name     string
-	server   *kit.Process
-	restarts bool // steps may kill the server and start it again
+	t      *testing.T
+	name   string
+	server *kit.Process
+	// judged is false for the last release, whose data is not checked and which is not restarted.
+	judged bool
 
 	main     *kit.Wire
 	conns    []net.Conn // all connections, which stay open until the server is killed
@@ -149,6 +150,9 @@ func (r *programRun) must(words ...string) (resp.Value, error) {
 }
 
 func (r *programRun) digest() (string, error) {
+	if !r.judged {
+		return "not taken", nil
+	}
 	reply, err := r.must("DEBUG", "DIGEST")
 	return string(reply.Text), err
 }
@@ -156,10 +160,13 @@ func (r *programRun) digest() (string, error) {
 // wantDigest returns an error unless the data is as it was before the event.
 func (r *programRun) wantDigest(before, event string) error {
 	after, err := r.digest()
-	if err == nil && after != before {
+	if err != nil {
+		return fmt.Errorf("after %s: %w", event, err)
+	}
+	if after != before {
 		return fmt.Errorf("the data has changed with %s", event)
 	}
-	return err
+	return nil
 }
 
 func (r *programRun) restart() (err error) {

@@ -48,6 +48,11 @@ func TestMemoryRuleWithPrograms(t *testing.T) {
 			t.Run(kind.name, kind.program().try)
 		}
 	})
+	t.Run("timers", func(t *testing.T) {
+		for _, kind := range timerKinds {
+			t.Run(kind.name, kind.program().try)
+		}
+	})
 	t.Run("seeds", func(t *testing.T) {
 		first := suite.Seed(t)
 		for seed := first; seed < first+*programSeeds; seed++ {
@@ -81,7 +86,7 @@ func (p clientProgram) try(t *testing.T) {
 func (p clientProgram) playToday(t *testing.T) []stepOutcome {
 	r := startProgramRun(t, p, kit.PlainBinary, "today")
 	defer r.end()
-	r.restarts = true
+	r.judged = true
 	err := r.play(p.steps)
 	if err == nil {
 		err = r.checkLoadedScripts()
@@ -90,10 +95,9 @@ func (p clientProgram) playToday(t *testing.T) []stepOutcome {
 		err = r.restartWithSameData()
 	}
 	if err != nil {
-		t.Errorf("%v", r.explain(err))
-		if err := r.restart(); err != nil { // a second kill at the start is worse, so report it too
-			t.Error(err)
-		}
+		t.Error(r.explain(err))
+		r.end()
+		r.server.Restart() // a second kill at the start is worse, so it is reported too
 	}
 	return r.outcomes
 }

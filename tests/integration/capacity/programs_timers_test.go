@@ -14,6 +14,7 @@ const timerSeconds = 4
 
 // timerKind is timed work that makes a stream, or another one, grow without a command.
 type timerKind struct {
+	name    string
 	options string // of the streams and their groups
 	add     string // runs for each stream and message
 	start   string // runs for each stream after that
@@ -21,14 +22,26 @@ type timerKind struct {
 }
 
 var timerKinds = []timerKind{
-	{options: "DELETEACKED yes", add: "XADD t:<n> DELAY 4s * f <noise>", drained: true},
-	{options: "TTL 4s EXPIRED DLQ", add: "XADD t:<n> * f <noise>"},
+	{name: "delay", options: "DELETEACKED yes", add: "XADD t:<n> DELAY 4s * f <noise>", drained: true},
+	{name: "expiry", options: "TTL 4s EXPIRED DLQ", add: "XADD t:<n> * f <noise>"},
 	{
+		name:    "visibility",
 		options: "VISIBILITY 4s MAXDELIVER 1",
 		add:     "XADD t:<n> * f <noise>",
 		start:   "XREADGROUP GROUP g w STREAMS t:<n> >",
 	},
-	{options: "DELETEACKED yes", add: "XADD t:<n> * f v", start: "XSCHEDULE SET t:<n> often EVERY 500ms * f <noise>"},
+	{
+		name:    "schedule",
+		options: "DELETEACKED yes",
+		add:     "XADD t:<n> * f v",
+		start:   "XSCHEDULE SET t:<n> often EVERY 500ms * f <noise>",
+	},
+}
+
+// program returns a fixed program whose messages take half of the container.
+func (k timerKind) program() clientProgram {
+	step := timersStep{timerKind: k, streams: 2000, messages: 8, messageBytes: 4000}
+	return clientProgram{containerMiB: 128, steps: []programStep{step}}
 }
 
 // timersStep creates many small streams with timers. It lets the timers fire, restarts the server
@@ -39,7 +52,7 @@ type timersStep struct {
 }
 
 func (s timersStep) String() string {
-	return fmt.Sprintf("%d streams with %d messages of %d bytes: %+v", s.streams, s.messages, s.messageBytes, s.timerKind)
+	return fmt.Sprintf("%d streams with %d messages of %d bytes: %s", s.streams, s.messages, s.messageBytes, s.name)
 }
 
 func (s timersStep) play(r *programRun) error {
@@ -57,13 +70,8 @@ func (s timersStep) play(r *programRun) error {
 	if err := r.awaitTimers(); err != nil {
 		return err
 	}
-	if r.restarts {
-		if err := r.restart(); err != nil {
-			return err
-		}
-	}
-	if s.drained {
-		if err := s.drain(r, added); err != nil {
+	if r.judged {
+		if err := s.restartAndDrain(r, added); err != nil {
 			return err
 		}
 	}
@@ -120,8 +128,13 @@ func (r *programRun) clockSeconds() (int, error) {
 	return strconv.Atoi(string(reply.Elems[0].Text))
 }
 
-// drain finishes messages until none of those that were added is left.
-func (s timersStep) drain(r *programRun, left int) (err error) {
+// restartAndDrain restarts the server. If the kind is drained, workers then finish all the messages
+// that are left. They repeat a read that gets OOM.
+func (s timersStep) restartAndDrain(r *programRun, left int) error {
+	err := r.restart()
+	if !s.drained {
+		return err
+	}
 	reads := slices.Collect(repeated{command: "XREADGROUP GROUP g w STREAMS t:<n> >", times: s.streams}.commands(0))
 	for left > 0 && err == nil {
 		before := left
@@ -151,11 +164,11 @@ func (r *programRun) finishMessages(reads [][]string) (finished int, err error) 
 	var acks [][]string
 	for range reads {
 		reply, err := r.main.Read()
-		if err == nil {
-			err = r.note(reply)
-		}
 		if err != nil {
 			return 0, err
+		}
+		if reply.Err() != nil && !strings.HasPrefix(string(reply.Text), "OOM") {
+			return 0, reply.Err()
 		}
 		for _, stream := range reply.Elems {
 			ack := kit.Words("XACK", string(stream.Elems[0].Text), "g")
