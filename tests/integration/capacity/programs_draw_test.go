@@ -79,7 +79,9 @@ func (d *programDraw) part() repeated {
 	if list == d.kind.readAll || list == d.kind.removeAll {
 		c.times = 1
 	}
-	c.mayFail = list == d.kind.readAll || list == d.kind.readEach
+	// A critical server refuses new pending entries and consumers, also in a transaction.
+	growsGroup := strings.HasPrefix(command, "XREADGROUP") || strings.HasPrefix(command, "XGROUP")
+	c.mayFail = list == d.kind.readAll || list == d.kind.readEach || growsGroup
 	return c
 }
 

@@ -87,7 +87,7 @@ var dataKinds = []dataKind{
 		readEach:   "XRANGE k 1-<n> 1-<n>",
 		removeAll:  "XTRIM k MINID 1-<many>, XREADGROUP GROUP g w COUNT <many> STREAMS k >",
 		removeEach: "XDEL k [1-<n>], XREADGROUP GROUP g w COUNT 1 STREAMS k >, XGROUP CREATECONSUMER k g <n>",
-		sweep:      "for _, entry in ipairs(redis.call('XRANGE', 'k', '-', '+')) do redis.call('XDEL', 'k', entry[1]) end",
+		sweep:      "for _, e in ipairs(redis.call('XRANGE', 'k', '-', '+')) do redis.call('XDEL', 'k', e[1]) end",
 	},
 	{
 		add:        "XADD k DELAY 10h * f <noise>",
@@ -106,7 +106,7 @@ type pileKind struct {
 	opening, command, closing string // see clientsStep
 	itemBytes                 int    // about the memory for one number without its text
 	textBytes                 []int  // the choices for the size of the text
-	// single says that a connection has only one such command in effect. Many connections are drawn.
+	// single says that a connection has only one such command in effect.
 	single bool
 	// waits says that the commands get no reply, and unfinished that their last bytes are not sent.
 	waits, unfinished bool
@@ -132,8 +132,9 @@ var pileKinds = []pileKind{
 	{name: "eval", command: "EVAL return#'<n><text>' 0", itemBytes: 1000, textBytes: scriptSizes},
 	{name: "script_load", command: "SCRIPT LOAD return#'<n><text>'", itemBytes: 1000, textBytes: scriptSizes},
 	{
-		name:      "functions",
-		command:   "FUNCTION LOAD #!lua<space>name=l<n><newline>redis.register_function('f<n>',function()return'<text>'end)",
+		name: "functions",
+		command: "FUNCTION LOAD REPLACE #!lua<space>name=l<n><newline>" +
+			"redis.register_function('f<n>',function()return'<text>'end)",
 		itemBytes: 3000,
 		textBytes: scriptSizes,
 	},

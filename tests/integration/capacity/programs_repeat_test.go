@@ -18,8 +18,7 @@ type repeated struct {
 	first   int
 	times   int // 0 means once
 	width   int // 0 means once
-	// mayFail says that the reply or the result grows with the data, so that the command may get an
-	// error inside of a transaction.
+	// mayFail says that the command may get an error inside of a transaction.
 	mayFail bool
 	// lua replaces the command in a script.
 	lua string
@@ -56,7 +55,7 @@ func (c repeated) covering(count int) repeated {
 // count returns how many numbers one round of the command uses.
 func (c repeated) count() int { return max(c.times, 1) * max(c.width, 1) }
 
-// segments yields the runs of words between the brackets, each with how often it stands in a command.
+// segments yields the runs of words between the brackets, and how often a command has each.
 func (c repeated) segments(yield func(patterns []string, width int) bool) {
 	for i, segment := range strings.Split(strings.ReplaceAll(c.command, "]", "["), "[") {
 		width := 1

@@ -113,7 +113,7 @@ func (p clientProgram) playRelease(t *testing.T, release string) []stepOutcome {
 }
 
 // newRefusal returns the first step that only today's server refused, if the release had memory to
-// spare for it. After any other difference the servers have different data, and nothing is compared.
+// spare for it. The comparison ends at the first difference, after which the data differs.
 func (p clientProgram) newRefusal(today, release []stepOutcome) (step int, found bool) {
 	for i := range min(len(today), len(release)) {
 		refused := today[i].refusal != ""
