@@ -45,11 +45,11 @@ func (s scriptStep) play(r *programRun) error {
 			before, err = r.digest()
 		}
 		if err != nil {
-			return err
+			return fmt.Errorf("after %d calls: %w", round, err)
 		}
 		accepted, err := r.sendBatch(r.main, [][]string{s.call(round)})
 		if err != nil {
-			return err
+			return fmt.Errorf("after %d calls: %w", round, err)
 		}
 		refused = accepted == 0
 		if refused && before != "" {
