@@ -74,5 +74,6 @@ microbench: ## micro-benchmarks of the hot paths
 pictures: build ## renew the pictures of the console in docs/pictures: needs chromium, and npm ci in tests/integration/node
 	packaging/take-pictures bin/streamd
 
-docs: ## regenerate docs/reference/commands.md and docs/reference/settings.md
+docs: ## regenerate commands.md, settings.md and limits.md in docs/reference
 	go test ./server/admin ./server/settings -run Doc -update
+	go test ./server/internal/room -run Page -update

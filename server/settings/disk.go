@@ -34,8 +34,8 @@ func diskRows() []Row {
 			Max:     maxLong,
 			Doc: "Disk space that is kept free for the next snapshot and the log. " +
 				"With less, the commands that `maxmemory` would refuse get OOM, but workers can go on. " +
-				"`auto` is the size of the next snapshot plus a margin: an eighth of the space that the server can use, " +
-				"but at most 1 GiB plus the size of the snapshots. A larger value applies only while there are bundles. " +
+				"`auto` is the size of the next snapshot plus a margin, see docs/reference/limits.md. " +
+				"A larger value applies only while there are bundles. " +
 				"Without them, a single server keeps only room for its workers.",
 			word: func(s *Settings) *atomic.Int64 { return &s.diskReserve },
 		},
