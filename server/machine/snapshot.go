@@ -320,11 +320,12 @@ func (m *Machine) Digest() [20]byte { return DigestAll(m) }
 func DigestAll(machines ...*Machine) [20]byte {
 	sum := digest{params: machines[0].params, policies: machines[0].encodePolicies(), libraries: machines[0].encodeLibraries()}
 	out := objectWriter{h: xxh3.New()}
+	var f Frozen // one for all keys: that much garbage would outrun the collector of a full process
 	for _, m := range machines {
 		m.rollOutAll()
 		for i, d := range m.dbs {
 			d.keys.each(func(o *Object) {
-				f := o.view(i)
+				f = o.view(i)
 				sum.add(out.object(&f))
 			})
 		}
