@@ -117,6 +117,8 @@ var workTexts = map[Work]string{
 	OldLog:     "keeping the log until a regular snapshot, and for nodes that are behind",
 	Letters:    "dead letters, results of totals, and indexes of groups",
 	Replies:    "", // output has stages of its own, see allowanceTable and containerTable
+
+	Registrations: "", // see containerTable
 }
 
 func workTable(t *testing.T) table {
@@ -175,7 +177,16 @@ func containerTable() table {
 		sharesOf("the *free memory*, which the next table divides, ends", func(limit int64) int64 {
 			return budgetAt(limit, 0).TemporaryBytes
 		}),
-		from("a [large value](#large-values) does not fit", func(limit, used int64) bool {
+		sharesOf("a [script](#scripts) that adds data is undone", func(limit int64) int64 {
+			return budgetAt(limit, 0).ScriptDataBytes(false)
+		}),
+		sharesOf("so is one that takes a job", func(limit int64) int64 {
+			return budgetAt(limit, 0).ScriptDataBytes(true)
+		}),
+		from("a connection cannot [register](#transactions-and-connections) more", func(limit, used int64) bool {
+			return !ResultFits(limit, used, Registrations.SpareBytes(limit))
+		}),
+		from("a [large value](#large-values), a script or a transaction does not fit", func(limit, used int64) bool {
 			return !ResultFits(limit, used, 0)
 		}),
 		from("a large write does not fit a follower", func(limit, used int64) bool {
