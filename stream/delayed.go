@@ -26,9 +26,7 @@ type delayQueue struct {
 	promised uint64 // number of seqs given out, from PromisedSeq on; the id of a cancelled entry is not used again
 	first    ID     // lowest id; 0-0 if there is none
 	n        int64
-	memory   int64    // bytes of the pages
-	views    [][]byte // memory for results of TakeDelayed
-	cursor   *Cursor  // likewise, for entries on disk
+	memory   int64 // bytes of the pages
 }
 
 // delayItem is a page in the tree. The ids of its entries are at least `from`, and lower than the
@@ -41,8 +39,6 @@ type delayItem struct {
 func (q *delayQueue) fork() delayQueue {
 	q.epoch++
 	c := *q
-	c.views = nil
-	c.cursor = nil
 	if q.pages != nil {
 		c.pages = btrees.Copy(q.pages)
 	}
@@ -121,8 +117,7 @@ func (s *Stream) TakeDelayed() (e DelayedEntry, ok bool) {
 	q := &s.ext.delayed
 	x := q.front()
 	at := x.page.at(x.page.buf, int(x.page.start))
-	e.Fields, e.Note = appendTexts(q.views[:0], x.page.texts(at))
-	q.views = e.Fields[:0]
+	e.Fields, e.Note = appendTexts(nil, x.page.texts(at)) // a reused slice would retain the page
 	q.remove(x, at)
 	e.ID, e.Terms = at.id, s.takeDelayedTerms(at.id)
 	return e, true

@@ -211,6 +211,7 @@ func putTexts(buf []byte, fields [][]byte, note []byte) {
 // appendTexts appends the fields of an entry to dst, and returns its note.
 func appendTexts(dst [][]byte, texts []byte) (fields [][]byte, note []byte) {
 	n, p := uvarint(texts, 0)
+	dst = slices.Grow(dst, int(n))
 	for range n {
 		size, q := uvarint(texts, p)
 		p = q + int(size)

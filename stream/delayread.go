@@ -148,15 +148,11 @@ func (s *Stream) WantOverdue(nowMS uint64) {
 
 // takeFromDisk is TakeDelayed if the first entry is in a bundle.
 func (s *Stream) takeFromDisk() (e DelayedEntry) {
-	l, q := s.ext.delayDisk, &s.ext.delayed
+	l := s.ext.delayDisk
 	b := l.head()
 	e.ID = b.first
 	defer l.want(e.ID, ID{e.ID.MS + wantedMS, MaxID.Seq}, MostBundleEntries)
-	if q.cursor == nil {
-		q.cursor = &Cursor{}
-	}
-	e.Fields, e.Note = l.read(diskEntry{b.row(b.from), b, b.from}, q.cursor, nil) // q.views would keep the block
-	*q.cursor = Cursor{text: q.cursor.text}                                       // or it would keep the block in memory
+	e.Fields, e.Note = l.read(diskEntry{b.row(b.from), b, b.from}, &Cursor{}, nil)
 	s.removeDelayedRow(b, b.from)
 	e.Terms = s.takeDelayedTerms(e.ID)
 	return e

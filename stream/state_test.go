@@ -72,7 +72,7 @@ var (
 		"pages":    func(s *Stream) { s.TakeDelayed() },
 		"promised": func(s *Stream) { s.ext.delayed.promised++ },
 
-		"epoch": nil, "first": nil, "n": nil, "memory": nil, "views": nil, "cursor": nil,
+		"epoch": nil, "first": nil, "n": nil, "memory": nil,
 	}
 )
 
