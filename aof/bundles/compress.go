@@ -122,12 +122,23 @@ func (k *codec) expand(h head, n int, stored []byte) (raw []byte, err error) {
 // of several blocks.
 const pooledBytes = 1 << 20
 
-var buffers = sync.Pool{New: func() any { return new([pooledBytes]byte) }}
+// smallPooledBytes is the size of the buffers for reads of a usual block. All readers together
+// would otherwise take a large part of a small container.
+const smallPooledBytes = 80 << 10
+
+var (
+	buffers      = sync.Pool{New: func() any { return new([pooledBytes]byte) }}
+	smallBuffers = sync.Pool{New: func() any { return new([smallPooledBytes]byte) }}
+)
 
 // borrow returns a buffer of n bytes, and the function that gives it back.
 func borrow(n int64) ([]byte, func()) {
 	if n > pooledBytes {
 		return make([]byte, n), func() {}
+	}
+	if n <= smallPooledBytes {
+		b := smallBuffers.Get().(*[smallPooledBytes]byte)
+		return b[:n], func() { smallBuffers.Put(b) }
 	}
 	b := buffers.Get().(*[pooledBytes]byte)
 	return b[:n], func() { buffers.Put(b) }

@@ -77,8 +77,9 @@ func encode(w io.WriterAt, b *stream.Bundle, c Compression, cpu *codec) (int64, 
 			end += int64(len(p))
 		}
 	}
-	buf, giveBack := borrow(0)
+	buf, giveBack := borrow(pooledBytes)
 	defer giveBack()
+	buf = buf[:0]
 	for _, raw := range b.Blocks {
 		at, smaller := len(buf), false
 		cpu.compute(len(raw), func() { buf, smaller = cpu.compress(c, buf, raw) })
