@@ -11,10 +11,6 @@ import (
 // delayed entries stays on time beside a flood of additions.
 const maxUnadmitted = 1 << 20
 
-// maxLoading bounds the blocks that are being loaded for the arrivals in all streams. One stream
-// counts for half of it at most, so that it cannot hold up the others.
-const maxLoading = 4 << 20
-
 // withheldMS is the time after which withheld entries are asked for again.
 const withheldMS = 20
 
@@ -23,7 +19,7 @@ const withheldMS = 20
 type arrivals struct {
 	pressure   *backPressure
 	unadmitted int64 // bytes that have arrived since the spiller last admitted some
-	loading    int64 // sum of dueLoad.counted
+	loads      dueLoads
 }
 
 // arrived counts entries that have left their bundles.
@@ -38,30 +34,18 @@ func (a *arrivals) refuses(sh *shard.Shard, db int) bool {
 	return p.memory.MemoryRefuses(sh.Machine, db) != nil || p.spill.Stage() >= room.Full
 }
 
-// count notes the size of the blocks that l has, or waits for. l may be nil.
-func (a *arrivals) count(l *dueLoad, bytes int64) {
-	if l != nil {
-		bytes = min(bytes, maxLoading/2)
-		a.loading += bytes - l.counted
-		l.counted = bytes
-	}
-}
-
 // withholding says why the due entries of a stream stay on disk for now.
 type withholding uint8
 
 const (
 	notWithheld     withholding = iota
-	withheldForDisk             // there will be room once some bundles are written, or some loads have ended
+	withheldForDisk             // there will be room once some bundles are written
 	withheldForRoom             // memory or disk space is short, and perhaps only clients can make room
 )
 
 // ask is called before the timed work of a stream that has such entries. It also returns how many
-// of the given steps the work may take. l is the stream's load, or nil.
-func (a *arrivals) ask(sh *shard.Shard, db int, key []byte, l *dueLoad, steps int) (withholding, int) {
-	if a.loading >= maxLoading && (l == nil || l.counted == 0) {
-		return withheldForDisk, steps
-	}
+// of the given steps the work may take. awaited says that a worker has asked for entries.
+func (a *arrivals) ask(sh *shard.Shard, db int, key []byte, awaited bool, steps int) (withholding, int) {
 	p := a.pressure
 	full := p.memory.MemoryRefuses(sh.Machine, db) != nil
 	roomComes := full && p.spill.MakeRoom()
@@ -80,7 +64,8 @@ func (a *arrivals) ask(sh *shard.Shard, db int, key []byte, l *dueLoad, steps in
 	}
 	// A nearly empty stream gets entries even at the limit, because only its workers may make room.
 	// It gets few if they have to stay in memory, because there may be many such streams.
-	if o.Stream.ResidentBytes() < machine.MinBundleBytes {
+	// Thousands of them would still take the last memory, so that is left to those with workers.
+	if o.Stream.ResidentBytes() < machine.MinBundleBytes && (awaited || !p.memory.Critical()) {
 		if !p.spill.Spills() || p.spill.Full() || noSpace {
 			steps = min(steps, minCatchUp)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/coldread"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/internal/spill"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
@@ -29,7 +30,10 @@ type dueLoad struct {
 	paused   bool          // the work found a damaged block; commands do not wait for it
 	retryAt  time.Duration // uptime at the next attempt
 	withheld withholding   // of the last op; additions wait, so that the ids keep their order
-	counted  int64         // its share of arrivals.loading
+	counted  int64         // its share of dueLoads.bytes
+	queued   bool          // it is busy, but waits in dueLoads.queue
+	urgent   bool          // a command has waited for it, so it is not queued again
+	asked    bool          // a worker or a script has asked for entries since they were withheld
 	waiting  []*task       // commands that wait for the load
 	// blocked lists the group and consumer of each read that was blocked at the first attempt.
 	// These consumers count as seen even if their reads time out during the load.
@@ -49,7 +53,8 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	}
 	withheld, run, onDisk := notWithheld, sh.StreamDueWithin, int64(0)
 	if streams.DueOnDisk(sh.Machine.StreamAt(db, key), d.clock.nowMS) {
-		withheld, steps = d.arrivals.ask(sh, db, key, l, steps)
+		awaited := l != nil && l.asked || d.parked.byKey[session.WatchKey{DB: db, Key: string(key)}] != nil
+		withheld, steps = d.arrivals.ask(sh, db, key, awaited, steps)
 		onDisk = delayedDiskBytes(sh, db, key)
 	}
 	if withheld != notWithheld {
@@ -59,12 +64,14 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	op.Kind, op.DB, op.Key = machine.StreamDue, db, key
 	err := d.attemptOp(j, sh, nil, op, func() { more = run(db, key, waiting, outOfMemory, steps, d.clock.nowMS) })
 	op.Key = nil
-	d.arrivals.count(l, 0)
+	if err != coldread.ErrNotLoaded && l != nil {
+		d.endDueLoad(l)
+	}
 	if err == nil {
 		j.Forget()
 		delete(d.due, dueStream{sh, db, string(key)})
 		if withheld != notWithheld {
-			d.due[dueStream{sh, db, string(key)}] = &dueLoad{withheld: withheld, retryAt: d.clock.uptime}
+			d.due[dueStream{sh, db, string(key)}] = &dueLoad{withheld: withheld, retryAt: d.clock.uptime, asked: l != nil && l.asked}
 			return more && !putOff(sh, db, key, d.clock.nowMS)
 		}
 		if onDisk > 0 {
@@ -84,10 +91,7 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 	l.withheld = notWithheld
 	if err == coldread.ErrNotLoaded {
 		l.job = j
-		if onDisk > 0 {
-			d.arrivals.count(l, j.SizeBytes())
-		}
-		d.startLoad(&l.load, func() { d.dueLoaded(name, l) })
+		d.loadOrQueue(name, l)
 		return false
 	}
 	if !l.paused {
@@ -133,6 +137,9 @@ func (d *diskReads) dueLoaded(name dueStream, l *dueLoad) {
 		}
 	}
 	l.waiting, l.retryAt = nil, d.clock.uptime
+	if !name.shard.TimeCounts() || name.shard.Machine.StreamAt(name.db, []byte(name.key)) == nil {
+		d.endDueLoad(l)
+	}
 	d.sooner()
 }
 
@@ -151,6 +158,7 @@ func (d *diskReads) overtakesWithheld(sh *shard.Shard, db int, key []byte, spec 
 	if l == nil || l.withheld == notWithheld || !streams.DueOnDisk(sh.Machine.StreamAt(db, key), d.clock.nowMS) {
 		return false
 	}
+	l.asked = l.asked || spec.Work == room.Deliveries || spec.Step == command.StepEval
 	// The entries that have just arrived may have filled the memory after the gate admitted an XADD.
 	if spec.Traits.Has(command.Appends) {
 		return true
@@ -195,6 +203,7 @@ func (d *diskReads) mustWait(c *call) bool {
 				}
 				d.tasks.waitForTick(c)
 			}
+			d.hurry(dueStream{c.shard, s.DB, string(key)}, l)
 			l.waiting = append(l.waiting, d.tasks.park(s, c.spec, session.TaskLoads))
 			return true
 		}
@@ -206,7 +215,7 @@ func (d *diskReads) mustWait(c *call) bool {
 func (d *diskReads) evictLoads() {
 	for name, l := range d.due {
 		if !l.busy && d.clock.uptime > l.retryAt+5*duePause {
-			d.arrivals.count(l, 0)
+			d.endDueLoad(l)
 			delete(d.due, name)
 		}
 	}
