@@ -11,8 +11,9 @@ import (
 // delayed entries stays on time beside a flood of additions.
 const maxUnadmitted = 1 << 20
 
-// withheldMS is the time after which withheld entries are asked for again.
-const withheldMS = 20
+// withheldMS is the time after which withheld entries are asked for again. It grows by a millisecond
+// for every withheldPerMS streams that wait, up to duePause, because each attempt copies its stream.
+const withheldMS, withheldPerMS = 20, 5
 
 // arrivals is the back pressure on delayed entries that fall due on disk. Unlike those in memory,
 // they take new memory and disk space as they arrive.
@@ -78,8 +79,9 @@ func (a *arrivals) ask(sh *shard.Shard, db int, key []byte, awaited bool, steps 
 }
 
 // putOff lets a stream rest after an op that has withheld entries, unless the op has left other
-// work. It reports whether it did. Any change of the stream ends the rest.
-func putOff(sh *shard.Shard, db int, key []byte, nowMS int64) bool {
+// work. It reports whether it did. Any change of the stream ends the rest. waiting is the number of
+// streams whose timed work waits.
+func putOff(sh *shard.Shard, db int, key []byte, waiting int, nowMS int64) bool {
 	o := sh.Machine.StreamAt(db, key)
 	if !streams.DueOnDisk(o, nowMS) {
 		return false
@@ -87,7 +89,7 @@ func putOff(sh *shard.Shard, db int, key []byte, nowMS int64) bool {
 	if _, behind := streams.BehindMS(o, nowMS); behind {
 		return false
 	}
-	sh.Machine.Reschedule(o, nowMS+withheldMS)
+	sh.Machine.Reschedule(o, nowMS+min(withheldMS+int64(waiting/withheldPerMS), duePause.Milliseconds()))
 	return true
 }
 

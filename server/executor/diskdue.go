@@ -72,7 +72,7 @@ func (d *diskReads) runDue(sh *shard.Shard, db int, key []byte, waiting [][]byte
 		delete(d.due, dueStream{sh, db, string(key)})
 		if withheld != notWithheld {
 			d.due[dueStream{sh, db, string(key)}] = &dueLoad{withheld: withheld, retryAt: d.clock.uptime, asked: l != nil && l.asked}
-			return more && !putOff(sh, db, key, d.clock.nowMS)
+			return more && !putOff(sh, db, key, len(d.due), d.clock.nowMS)
 		}
 		if onDisk > 0 {
 			d.arrivals.arrived(onDisk - delayedDiskBytes(sh, db, key))
@@ -159,6 +159,10 @@ func (d *diskReads) overtakesWithheld(sh *shard.Shard, db int, key []byte, spec 
 		return false
 	}
 	l.asked = l.asked || spec.Work == room.Deliveries || spec.Step == command.StepEval
+	if soonMS := d.clock.nowMS + withheldMS; sh.Machine.StreamAt(db, key).DueMS > soonMS {
+		rescheduleKey(sh, db, key, soonMS) // a stream in use does not take the long rest of putOff
+		d.sooner()
+	}
 	// The entries that have just arrived may have filled the memory after the gate admitted an XADD.
 	if spec.Traits.Has(command.Appends) {
 		return true

@@ -151,7 +151,7 @@ func dataBytes(sh *shard.Shard, db int, key []byte) int64 {
 // awaitsMemory puts off the timed work of a stream if its dead letters would take the last memory
 // of the process. It reports whether it did.
 func (tw *timedWork) awaitsMemory(sh *shard.Shard, db int, key []byte) bool {
-	tw.memory.CollectIfFull()
+	memwatch.AwaitCollector() // timed work can outrun the collector while the data is far below its limit
 	fills := tw.memory.SnapshotFills(tw.clock.uptime)
 	if !tw.memory.Critical() {
 		return false
