@@ -29,6 +29,7 @@ type programRun struct {
 	server *kit.Process
 	// judged is false for the last release, whose data is not checked and which is not restarted.
 	judged bool
+	onDisk bool
 
 	main     *kit.Wire
 	conns    []net.Conn // all connections, which stay open until the server is killed
@@ -46,7 +47,7 @@ func startProgramRun(t *testing.T, p clientProgram, binary, name string) *progra
 	if p.onDisk {
 		flags = append(flags, "--stream-memory", "auto")
 	}
-	r := &programRun{t: t, name: name, server: kit.StartStreamd(t, limited, flags...)}
+	r := &programRun{t: t, name: name, onDisk: p.onDisk, server: kit.StartStreamd(t, limited, flags...)}
 	r.main = kit.Must[*kit.Wire](t)(r.dial())
 	return r
 }
@@ -152,6 +153,9 @@ func (r *programRun) must(words ...string) (resp.Value, error) {
 func (r *programRun) digest() (string, error) {
 	if !r.judged {
 		return "not taken", nil
+	}
+	if r.onDisk {
+		return r.digestByKey()
 	}
 	reply, err := r.must("DEBUG", "DIGEST")
 	return string(reply.Text), err
