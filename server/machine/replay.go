@@ -6,6 +6,10 @@ import "fmt"
 // still in the cache when another applies it.
 const batchBytes = 64 << 10
 
+// batchOps bounds the ops of a batch of usual size. A decoded op takes hundreds of bytes however short
+// it is in the log, and a start must not need much more memory than the server had.
+const batchOps = 512
+
 // Batch is a run of logged ops, decoded by one goroutine to be applied by another. It owns the bytes that its ops refer to.
 type Batch struct {
 	buf    []byte
@@ -44,9 +48,12 @@ func (b *Batch) Decode(payload []byte, index uint64) (rest []byte, err error) {
 	}
 }
 
-// decode adds the ops in src and returns how many bytes of it are left, at an error only.
+// decode adds the ops in src and returns how many bytes of it are left.
 func (b *Batch) decode(src []byte) (left int, err error) {
 	for len(src) > 0 {
+		if b.n == batchOps && cap(b.buf) == batchBytes {
+			return len(src), nil
+		}
 		if b.n == len(b.ops) {
 			b.ops = append(b.ops, Op{})
 		}
