@@ -148,8 +148,8 @@ func dataBytes(sh *shard.Shard, db int, key []byte) int64 {
 	return 0
 }
 
-// awaitsMemory puts off the timed work of a stream if its dead letters would take the last memory
-// of the process. It reports whether it did.
+// awaitsMemory puts off the timed work of a stream if its dead letters or delayed entries would take
+// the last memory of the process. It reports whether it did.
 func (tw *timedWork) awaitsMemory(sh *shard.Shard, db int, key []byte) bool {
 	memwatch.AwaitCollector() // timed work can outrun the collector while the data is far below its limit
 	fills := tw.memory.SnapshotFills(tw.clock.uptime)
@@ -157,10 +157,17 @@ func (tw *timedWork) awaitsMemory(sh *shard.Shard, db int, key []byte) bool {
 		return false
 	}
 	o := sh.Machine.StreamAt(db, key)
-	if o == nil || !o.Groups.Ruled() || !fills && !streams.ExpiryPilesUp(o, tw.clock.nowMS) {
+	if o == nil {
 		return false
 	}
-	sh.LackedRoomMS = tw.clock.nowMS
+	letters := o.Groups.Ruled() && (fills || streams.ExpiryPilesUp(o, tw.clock.nowMS))
+	copies := fills && o.Stream.NumDelayed() > 0 // the snapshot retains the entries that arrive
+	if !letters && !copies {
+		return false
+	}
+	if letters {
+		sh.LackedRoomMS = tw.clock.nowMS
+	}
 	sh.Machine.Reschedule(o, tw.clock.nowMS+tickEvery.Milliseconds())
 	return true
 }
