@@ -1,17 +1,16 @@
 package executor
 
 import (
-	"unsafe"
-
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
-	"github.com/streamd/streamd/server/session"
 )
 
 const (
 	// registeredBytes is about the memory of a key or channel in a registry, besides its name.
 	registeredBytes = 512
+	// queueSlotBytes is the size of a session.Queued.
+	queueSlotBytes = 40
 	// A connection may have fewKeys keys in a registry, and fewBytes of other state, however
 	// full the process is. Workers need no more.
 	fewKeys  = 16
@@ -60,7 +59,7 @@ func (b *backstops) mayQueue(c *call, cost int) bool {
 		return true
 	}
 	if len(s.Queue) == cap(s.Queue) {
-		cost += len(s.Queue) / 4 * 5 * int(unsafe.Sizeof(session.Queued{}))
+		cost += len(s.Queue) / 4 * 5 * queueSlotBytes
 	}
 	return b.buffers.Admits(cost)
 }
