@@ -242,9 +242,13 @@ func (s *bundledShard) tendTransfers() {
 				s.giveUp(id, t)
 			}
 			synced := s.group.SyncedBy(raft.ServerID(id))
+			caughtUp := t.goal > 0 && synced >= t.goal
+			if caughtUp { // also after a transfer that was given up
+				s.node.outrun.Delete(replicaKey{s.id, id})
+			}
 			switch {
 			case t.busy:
-			case t.keep > 0 && t.goal > 0 && synced >= t.goal, time.Since(t.active) > keepFor:
+			case t.keep > 0 && caughtUp, time.Since(t.active) > keepFor:
 				delete(s.transfers, id)
 				s.node.outrun.Delete(replicaKey{s.id, id})
 				freed = true
