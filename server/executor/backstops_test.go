@@ -142,6 +142,9 @@ func TestScriptThatOverfillsIsUndone(t *testing.T) {
 	if got := run(worker); got != ":1" {
 		t.Errorf("a worker: %s", got)
 	}
+	if got := run("'RPOPLPUSH', 'jobs', 'jobs'"); got != ":1" {
+		t.Errorf("a worker that begins with a move: %s", got)
+	}
 	limit(10 << 20)
 	if got := run(worker); !strings.HasPrefix(got, undone) {
 		t.Errorf("a worker without room: %s", got)

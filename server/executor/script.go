@@ -310,7 +310,7 @@ func (r *runningScript) admit(args [][]byte) (*command.Spec, error) {
 	}
 	ex.shedding.disk.payment.Arrives(spec.Work)
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
-		if err := ex.pressure.roomToAdd(r.c, spec); err != nil {
+		if err := ex.pressure.roomToAdd(r.c, spec); err != nil && !movesJob(spec, err) {
 			ex.pressure.noteRefusal(spec, err)
 			return spec, err
 		}
