@@ -41,7 +41,7 @@ func movesJob(spec *command.Spec, err error) bool {
 
 // overfills reports whether the script has to be undone, now that its shard has so many bytes.
 func (g *scriptGrowth) overfills(after int64, memory *memwatch.Watch) bool {
-	return after > g.before && memory.Used() > memory.Budget().ScriptDataBytes(g.takesJob)
+	return after > g.before && memory.Used() > memwatch.ScriptDataBytes(memory, g.takesJob)
 }
 
 // shrinkScripts drops the scripts that came with EVAL, if they stand in the way of writes.

@@ -27,3 +27,11 @@ func (b *Backstop) Admits(size int) bool {
 	b.unasked = 0
 	return true
 }
+
+// ScriptDataBytes returns room.Budget.ScriptDataBytes without regard to what a snapshot retains. Writes
+// wait for that memory, see SnapshotFills, and a start does not need it.
+func ScriptDataBytes(w *Watch, takesJob bool) int64 {
+	b, p := w.Budget(), &w.process
+	b.ProcessBytes += max(p.Live-p.Data-w.backPressure.besides, 0)
+	return b.ScriptDataBytes(takesJob)
+}
