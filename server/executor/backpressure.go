@@ -24,6 +24,7 @@ type backPressure struct {
 	spill      *spill.Spiller
 	memory     *memwatch.Watch
 	shedding   *shedding
+	lists      listBacklog
 	sooner     func()       // see Options.Sooner
 	background func(func()) // see Options.Background
 }
@@ -100,9 +101,8 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 // reserveRefuses reports whether the disk's reserve refuses a command of c. A script could go on to
 // add jobs, so its first write never counts as room.Records.
 func (b *backPressure) reserveRefuses(c *call, spec *command.Spec) bool {
-	const recordTypes = command.CatString | command.CatHash | command.CatSet | command.CatSortedSet
 	work := spec.Work
-	if work == room.Additions && spec.Cats&recordTypes != 0 && !c.s.Scripted && b.spill.LendsToRecords() {
+	if addsRecord(spec) && !c.s.Scripted && b.spill.LendsToRecords() {
 		work = room.Records
 	}
 	return work.OnDisk(max(b.spill.Stage(), room.Full)) == room.Stops

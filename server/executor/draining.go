@@ -14,9 +14,12 @@ import (
 
 // Workers must be able to drain a full server, and must not get it killed while they do.
 
-// drains reports whether a command that lacks memory runs all the same, because it leads to less
-// data. It overwrites c.op.
-func (b *backPressure) drains(c *call) bool {
+// drains reports whether a command that lacks memory, as err says, runs all the same, because it
+// leads to less data. It overwrites c.op.
+func (b *backPressure) drains(c *call, err error) bool {
+	if b.lists.admits(c, err, b.memory, b.clock.uptime) {
+		return true
+	}
 	if c.s.Multi || c.spec.Work.InMemory(room.Full) != room.Bounded {
 		return false
 	}

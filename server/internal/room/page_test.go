@@ -105,7 +105,7 @@ var workTexts = map[Work]string{
 	Additions:  "commands that add data",
 	Redrives:   "`XREDRIVE`",
 	Results:    "`XACKADD`",
-	Records:    "additions to strings, hashes and sets, in [some clusters](#without-bundles)",
+	Records:    "additions to strings, hashes and sets, for the [workers of lists](#workers-of-lists)",
 	Starts:     "`XGROUP CREATE` and `CREATECONSUMER`",
 	Moves:      "moves between lists",
 	Deliveries: "deliveries to a group's consumers",
@@ -180,7 +180,7 @@ func containerTable() table {
 		sharesOf("a [script](#scripts) that adds data is undone", func(limit int64) int64 {
 			return budgetAt(limit, 0).ScriptDataBytes(false)
 		}),
-		sharesOf("so is one that takes a job", func(limit int64) int64 {
+		sharesOf("so is one that takes a job, and the [workers of lists](#workers-of-lists) are refused", func(limit int64) int64 {
 			return budgetAt(limit, 0).ScriptDataBytes(true)
 		}),
 		from("a connection cannot [register](#transactions-and-connections) more", func(limit, used int64) bool {

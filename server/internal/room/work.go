@@ -46,7 +46,7 @@ var rules = [...]struct{ memoryBounds, memoryStops, diskStops Stage }{
 	Additions:  {never, Full, Full},
 	Redrives:   {Full, never, Full},
 	Results:    {Full, never, Overfull},
-	Records:    {never, Full, Overfull},
+	Records:    {Full, never, Overfull},
 	Starts:     {Full, never, Critical},
 	Moves:      {never, Full, Critical},
 	Deliveries: {Critical, never, Critical},
