@@ -7,13 +7,13 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"runtime/debug"
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/follow"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -81,7 +81,7 @@ func (s *Server) adopt(ctx context.Context, fsys aof.FS, parts executor.Options)
 	if err != nil {
 		return fmt.Errorf("adopt %s: %w", dir, err)
 	}
-	debug.FreeOSMemory() // so that the state is never in memory twice
+	collector.Run(collector.Pages) // so that the state is never in memory twice
 	s.logger.Info("created a new cluster from this node and the single server's data", "cluster", identity.ClusterID)
 	return nil
 }

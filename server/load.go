@@ -17,7 +17,7 @@ import (
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/http"
-	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -166,7 +166,7 @@ func (s *Server) load(
 			return listBundles()
 		},
 	}, func(r io.Reader, _ uint64) error {
-		err := restore(m, memwatch.ThrottledReader(r))
+		err := restore(m, collector.ThrottledReader(r))
 		saved.Take(s.bundles, m.BundleNames())
 		return err
 	}, p.frame)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/streamd/streamd/aof/bundles"
-	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -48,7 +48,7 @@ func (p *player) run() {
 }
 
 func (p *player) apply(b *machine.Batch) error {
-	memwatch.AwaitCollector()
+	collector.Await()
 	_, err := p.machine.ReplayBatch(b)
 	return err
 }

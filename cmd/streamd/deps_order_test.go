@@ -54,7 +54,8 @@ internal/library, server/script/lua < server/script
 internal/policy, server/certs < server/settings
 rdb < server/migrate/upload
 server/machine, server/migrate/upload, aof/bundles < server/migrate
-NONE < server/internal/room
+NONE < server/internal/room, server/internal/collector
+server/internal/collector < server/script, server/internal/memwatch
 server/internal/room < server/session
 server/machine/types, server/internal/room < server/internal/need
 server/internal/need < server/executor

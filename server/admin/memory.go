@@ -2,9 +2,9 @@ package admin
 
 import (
 	"fmt"
-	"runtime/debug"
 
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -58,7 +58,7 @@ func memoryAllocator(c *command.Ctx) {
 }
 
 func memoryPurge(c *command.Ctx) {
-	debug.FreeOSMemory()
+	collector.Run(collector.Pages)
 	c.W.OK()
 }
 

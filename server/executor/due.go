@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/server/internal/budget"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
@@ -151,7 +152,7 @@ func dataBytes(sh *shard.Shard, db int, key []byte) int64 {
 // awaitsMemory puts off the timed work of a stream if its dead letters or delayed entries would take
 // the last memory of the process. It reports whether it did.
 func (tw *timedWork) awaitsMemory(sh *shard.Shard, db int, key []byte) bool {
-	memwatch.AwaitCollector() // timed work can outrun the collector while the data is far below its limit
+	collector.Await() // timed work can outrun the collector while the data is far below its limit
 	fills := tw.memory.SnapshotFills(tw.clock.uptime)
 	if !tw.memory.Critical() {
 		return false

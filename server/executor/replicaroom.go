@@ -2,9 +2,9 @@ package executor
 
 import (
 	"io"
-	"runtime"
 
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/need"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
@@ -76,7 +76,7 @@ func (s *growingState) freeOld() bool {
 	s.replica.ex.logger.Info("two states of the shard do not fit into memory: it serves no reads here until the new one is loaded",
 		"shard", s.replica.sh.At+1)
 	_ = s.replica.Restore(nil) // only a load can fail
-	runtime.GC()
+	collector.Run(collector.Garbage)
 	return true
 }
 

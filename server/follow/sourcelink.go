@@ -10,7 +10,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/server/certs"
-	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/origin"
 	"github.com/streamd/streamd/server/settings"
@@ -206,7 +206,7 @@ const logRoom = 256 << 20
 func spoolRoom(dir string) func(bytes int64) bool {
 	return func(bytes int64) bool {
 		free, _, ok := aof.DiskSpace(dir)
-		return !ok || free-bytes >= logRoom+memwatch.LiveHeap() // a snapshot is smaller than the heap
+		return !ok || free-bytes >= logRoom+collector.ReadHeap().Live // a snapshot is smaller than the heap
 	}
 }
 

@@ -4,13 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/collector"
 )
 
 const (
@@ -163,11 +162,7 @@ func (d *watchdog) look() {
 }
 
 // heapBytes returns the size of the heap, garbage included.
-func heapBytes() uint64 {
-	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	metrics.Read(heap)
-	return heap[0].Value.Uint64()
-}
+func heapBytes() uint64 { return uint64(collector.ReadHeap().All) }
 
 // minLoadBytes is what the code of a library may take however full the process is.
 const minLoadBytes = 16 << 20
@@ -175,16 +170,9 @@ const minLoadBytes = 16 << 20
 // loadRoom returns Run.MaxBytes and MaxHeapBytes for the code of a library. That code runs outside
 // of the executor, so the garbage collector's limit stands in for that of the process.
 func loadRoom() (bytes, maxHeapBytes int64) {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	heap := int64(live[0].Value.Uint64())
-	bytes = max((debug.SetMemoryLimit(-1)-heap)/4, minLoadBytes)
+	heap := collector.ReadHeap().Live
+	bytes = max((collector.ReadProcess().Limit-heap)/4, minLoadBytes)
 	return bytes, heap + 3*bytes
-}
-
-func (d *watchdog) exceedsHeap(size uint64) bool {
-	limit := d.maxHeap.Load()
-	return limit > 0 && size > limit
 }
 
 // errNoMemory ends a script that has reached Run.MaxHeapBytes.
@@ -195,7 +183,7 @@ const errNoMemory resp.Error = "ERR Script killed: it took more than three quart
 // the server would count it as live, and refuse writes.
 func freeAfter(reason error) {
 	if errors.Is(reason, errNoMemory) {
-		debug.FreeOSMemory()
+		collector.Run(collector.Pages)
 	}
 }
 
@@ -232,13 +220,13 @@ func (d *watchdog) countArguments(n int) {
 
 // checkHeap ends the script if the process has no room for more bytes, even without its garbage.
 func (d *watchdog) checkHeap(more uint64) {
-	exceeds := d.exceedsHeap(heapBytes() + more)
-	if exceeds {
-		runtime.GC()
-		exceeds = d.exceedsHeap(heapBytes() + more)
+	limit := d.maxHeap.Load()
+	if limit == 0 {
+		return
 	}
+	fits := func() bool { return heapBytes()+more <= limit }
 	// The runtime's own memory and its partly used spans are no part of the heap's size.
-	if exceeds || d.maxHeap.Load() > 0 && d.fits != nil && !d.fits(int64(more)) {
+	if !fits() && !collector.Retry(collector.Garbage, fits) || d.fits != nil && !d.fits(int64(more)) {
 		d.endLocked(errNoMemory)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/internal/journal"
-	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/stream"
 )
@@ -56,7 +56,7 @@ func AwaitWriter(store *bundles.Store) {
 // without the lock. If the disk fails, it returns a journal.LackError, because the leader continues
 // and the unwritten bundles would fill the memory.
 func (s *Shard) PaceReplica() error {
-	memwatch.AwaitCollector()
+	collector.Await()
 	AwaitWriter(s.bundles)
 	if s.bundles == nil || s.bundles.PendingBytes() <= maxUnwritten {
 		return nil

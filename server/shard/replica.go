@@ -5,7 +5,7 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/internal/journal"
-	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -100,7 +100,7 @@ func (s *Shard) Forget() {
 type state struct{ machine *machine.Machine }
 
 // Restore implements journal.State.
-func (s state) Restore(r io.Reader) error { return s.machine.Restore(memwatch.ThrottledReader(r)) }
+func (s state) Restore(r io.Reader) error { return s.machine.Restore(collector.ThrottledReader(r)) }
 
 // Commit implements journal.State.
 func (s state) Commit(ops []byte) error {

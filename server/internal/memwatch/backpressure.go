@@ -3,6 +3,8 @@ package memwatch
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/streamd/streamd/server/internal/collector"
 )
 
 // A snapshot retains the data that clients delete before it has written them. If producers outran
@@ -93,7 +95,7 @@ func (w *Watch) SnapshotFills(age time.Duration) bool {
 	}
 	if age-b.measuredAt >= time.Millisecond { // a tick would come too late
 		b.measuredAt = age
-		w.watchProcess(w.Used(), readHeap())
+		w.watchProcess(w.Used(), collector.ReadHeap())
 	}
 	fills := w.Critical() && p.Live-p.Data-b.besides > p.Limit/100
 	if fills {

@@ -3,6 +3,7 @@ package memwatch
 import (
 	"testing"
 
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -11,8 +12,8 @@ func TestSnapshotUndoesNoScript(t *testing.T) {
 	h := &savingHost{}
 	w := New(h, settings.New(), Options{Limit: func() int64 { return limit }})
 	boundWith := func(otherMiB int64) int64 {
-		heap := goHeap{live: used + otherMiB<<20}
-		w.watchSnapshots(used, heap.live)
+		heap := collector.Heap{Live: used + otherMiB<<20}
+		w.watchSnapshots(used, heap.Live)
 		w.watchProcess(used, heap)
 		return ScriptDataBytes(w, true)
 	}

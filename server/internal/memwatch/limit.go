@@ -3,6 +3,7 @@ package memwatch
 import (
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -24,10 +25,10 @@ type processMemory struct {
 }
 
 // watchProcess takes new measurements, and computes the budget.
-func (w *Watch) watchProcess(used int64, h goHeap) {
+func (w *Watch) watchProcess(used int64, h collector.Heap) {
 	p := &w.process
-	if h.live != p.Live {
-		p.Process = room.Process{Live: h.live, Scanned: min(h.scanned, h.live), Data: used, Reserved: w.reservations.bytes.Load()}
+	if h.Live != p.Live {
+		p.Process = room.Process{Live: h.Live, Scanned: min(h.Scanned, h.Live), Data: used, Reserved: w.reservations.bytes.Load()}
 		w.remeasurement.usual = min(w.remeasurement.usual, p.unexplained(p.Reserved))
 	}
 	p.Limit = w.options.Limit()
@@ -52,3 +53,10 @@ func (w *Watch) watchProcess(used int64, h goHeap) {
 
 // ProcessFull reports whether keys and values use all that the limit of the process leaves them.
 func (w *Watch) ProcessFull() bool { return w.process.tightest.Stage(w.Used()) >= room.Full }
+
+// CollectIfFull calls collector.Await if the process is full. That stops all commands for a moment.
+func (w *Watch) CollectIfFull() {
+	if w.process.full {
+		collector.Await()
+	}
+}

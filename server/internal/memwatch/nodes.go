@@ -1,10 +1,9 @@
 package memwatch
 
 import (
-	"runtime/debug"
-
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -62,17 +61,15 @@ func (w *Watch) MajorityFits(m *machine.Machine, size int64) bool {
 }
 
 // Exhausted reports whether size more bytes take the process to room.Brink even without its garbage.
-// For a small size it is cheap, because it relies on the measurements of AwaitCollector. It needs
+// For a small size it is cheap, because it relies on the measurements of collector.Await. It needs
 // no lock.
 func (w *Watch) Exhausted(size int64) bool {
 	above, backTo := room.Brink(w.options.Limit())
 	if size >= room.MinAskedBytes {
-		readResident()
+		collector.ReadProcess()
 	}
-	if lastResident.Load()+size <= above || w.options.SharedHeap {
+	if collector.LastResident.Load()+size <= above || w.options.SharedHeap {
 		return false
 	}
-	debug.FreeOSMemory()
-	resident, _ := readResident()
-	return resident+size > backTo
+	return !collector.Retry(collector.Pages, func() bool { return collector.ReadProcess().Resident+size <= backTo })
 }

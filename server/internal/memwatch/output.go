@@ -1,11 +1,11 @@
 package memwatch
 
 import (
-	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/room"
 )
 
@@ -54,14 +54,14 @@ func (w *Watch) WatchReaders(r Readers) {
 	if !slices.Contains(w.output.readers, r) {
 		w.output.readers = append(w.output.readers, r)
 	}
-	AwaitCollector()
-	w.watchProcess(w.Used(), readHeap())
+	collector.Await()
+	w.watchProcess(w.Used(), collector.ReadHeap())
 }
 
 // ReadersDropped returns the memory of disconnected readers to the budget at once.
 func (w *Watch) ReadersDropped() {
-	runtime.GC()
-	w.watchProcess(w.Used(), readHeap())
+	collector.Run(collector.Garbage)
+	w.watchProcess(w.Used(), collector.ReadHeap())
 }
 
 // AwaitsReaders reports whether stalled readers are about to be dropped.

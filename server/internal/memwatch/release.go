@@ -1,11 +1,10 @@
 package memwatch
 
 import (
-	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
 	"sync/atomic"
 	"time"
+
+	"github.com/streamd/streamd/server/internal/collector"
 )
 
 // minGarbage is the amount of garbage that makes a run of the garbage collector worthwhile.
@@ -36,23 +35,26 @@ func (w *Watch) Tick(used int64, age time.Duration) {
 		return
 	}
 	collecting := w.heap.collecting.Load()
-	h := readHeap()
-	measure := w.watchSnapshots(used, h.live)
+	h := collector.ReadHeap()
+	measure := w.watchSnapshots(used, h.Live)
 	if collecting {
 		return
 	}
 	w.watchProcess(used, h)
 	w.giveBack(used, h, age)
-	if measure || limit > 0 && h.more() > minGarbage && h.more() > h.live/8 && h.all-limit > limit/8 {
-		w.collect(runtime.GC)
+	if measure || limit > 0 && h.More() > minGarbage && h.More() > h.Live/8 && h.All-limit > limit/8 {
+		w.collect(collector.Garbage)
 	}
 }
 
 // collect runs a collection on a goroutine of its own.
-func (w *Watch) collect(run func()) {
+func (w *Watch) collect(d collector.Depth) {
 	w.heap.collecting.Store(true)
 	go func() {
-		run()
+		collector.Run(d)
+		if d == collector.Pages {
+			w.heap.stays.Store(collector.ReadHeap().Live) // includes buffers and the log's cache
+		}
 		w.heap.collecting.Store(false)
 	}()
 }
@@ -64,53 +66,19 @@ const giveBackEvery = 10 * time.Second
 // last garbage collection has been deleted since. Second, clients have freed more buffer memory
 // than the state uses. Third, much was written and the writes have stopped. Go by itself would need
 // minutes for that on an idle server.
-func (w *Watch) giveBack(used int64, h goHeap, age time.Duration) {
-	calm := h.all >= w.heap.before && h.all-w.heap.before < minGarbage/512 && !w.host.ImportsKeys()
-	w.heap.before = h.all
+func (w *Watch) giveBack(used int64, h collector.Heap, age time.Duration) {
+	calm := h.All >= w.heap.before && h.All-w.heap.before < minGarbage/512 && !w.host.ImportsKeys()
+	w.heap.before = h.All
 	if age-w.heap.gaveBack < giveBackEvery {
 		return
 	}
-	deleted := h.live >= 2*minGarbage && h.live >= 4*used && h.live > w.heap.stays.Load()+minGarbage
-	written := calm && h.more()+h.free > max(minGarbage/2, h.live/8)
+	deleted := h.Live >= 2*minGarbage && h.Live >= 4*used && h.Live > w.heap.stays.Load()+minGarbage
+	written := calm && h.More()+h.Free > max(minGarbage/2, h.Live/8)
 	lacks := w.process.full || w.reservations.refused.Load()
 	if !deleted && !written && w.heap.released < max(2*minGarbage, used) && !lacks {
 		return
 	}
 	w.heap.gaveBack, w.heap.released = age, 0
 	w.reservations.refused.Store(false)
-	w.collect(func() {
-		debug.FreeOSMemory()
-		w.heap.stays.Store(readHeap().live) // includes buffers and the log's cache
-	})
+	w.collect(collector.Pages)
 }
-
-// goHeap holds Go's figures about its heap.
-type goHeap struct {
-	all     int64 // bytes on the heap, garbage included
-	live    int64 // live bytes after the last run of the garbage collector
-	free    int64 // bytes that could be returned to the system
-	scanned int64 // bytes on the heap that may contain pointers
-}
-
-// more returns how much was allocated since the last run of the garbage collector, garbage
-// included.
-func (h goHeap) more() int64 { return h.all - h.live }
-
-func readHeap() goHeap {
-	s := []metrics.Sample{
-		{Name: "/memory/classes/heap/objects:bytes"},
-		{Name: "/gc/heap/live:bytes"},
-		{Name: "/memory/classes/heap/free:bytes"},
-		{Name: "/gc/scan/heap:bytes"},
-	}
-	metrics.Read(s)
-	return goHeap{
-		all:     int64(s[0].Value.Uint64()),
-		live:    int64(s[1].Value.Uint64()),
-		free:    int64(s[2].Value.Uint64()),
-		scanned: int64(s[3].Value.Uint64()),
-	}
-}
-
-// LiveHeap returns the bytes that were live after the last run of the garbage collector.
-func LiveHeap() int64 { return readHeap().live }

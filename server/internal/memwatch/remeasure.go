@@ -1,8 +1,7 @@
 package memwatch
 
 import (
-	"runtime"
-
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/room"
 )
 
@@ -28,12 +27,12 @@ func (w *Watch) Remeasures() bool {
 	used := w.Used()
 	if r.running {
 		r.running = false
-		w.watchProcess(used, readHeap())
+		w.watchProcess(used, collector.ReadHeap())
 		r.usual = p.unexplained(p.Reserved)
 		return true
 	}
 	doubtful := p.unexplained(w.reservations.bytes.Load()) - r.usual
-	if p.Limit == 0 || used <= p.tightest.ProcessBytes || doubtful < p.Limit/minGainShare {
+	if p.Limit == 0 || used <= p.tightest.ProcessBytes || doubtful < p.Limit/collector.MinGainShare {
 		return false
 	}
 	hoped := p.Process
@@ -43,7 +42,7 @@ func (w *Watch) Remeasures() bool {
 		return false
 	}
 	r.running = true
-	w.collect(runtime.GC)
+	w.collect(collector.Garbage)
 	return true
 }
 
@@ -56,7 +55,7 @@ func (w *Watch) reserveAfterCollection(size int) bool {
 	if w.options.SharedHeap || !fits(r.dataBytes.Load()+r.bytes.Load()) {
 		return false
 	}
-	if !r.collections.makeRoom(func() bool { return fits(readHeap().live + growingBytes.Load()) }) {
+	if !r.collections.Retry(func() bool { return fits(collector.ReadHeap().Live + growingBytes.Load()) }) {
 		return false
 	}
 	r.bytes.Add(int64(size))

@@ -4,13 +4,15 @@ import (
 	"log/slog"
 	"runtime"
 	"testing"
+
+	"github.com/streamd/streamd/server/internal/collector"
 )
 
 // afterPeak returns a Watch whose last measurement has found the whole limit live.
 func afterPeak() *Watch {
 	const limit = 1 << 40
 	w := New(hostWithoutData{}, nil, Options{Logger: slog.New(slog.DiscardHandler), Limit: func() int64 { return limit }})
-	w.watchProcess(w.Used(), goHeap{live: limit})
+	w.watchProcess(w.Used(), collector.Heap{Live: limit})
 	return w
 }
 

@@ -1,6 +1,10 @@
 package memwatch
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/streamd/streamd/server/internal/collector"
+)
 
 // reservations counts the large temporary uses of memory. Loops access it without the lock.
 type reservations struct {
@@ -9,7 +13,7 @@ type reservations struct {
 	refused  atomic.Bool  // a reservation was refused since memory was last given back
 
 	dataBytes   atomic.Int64 // keys and values when maxBytes was set
-	collections forcedCollections
+	collections collector.Throttle
 }
 
 // Reserve reports whether the process has memory for size more bytes. If so, they count as used

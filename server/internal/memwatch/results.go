@@ -1,10 +1,9 @@
 package memwatch
 
 import (
-	"runtime/debug"
-	"runtime/metrics"
 	"sync/atomic"
 
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/room"
 )
 
@@ -12,7 +11,7 @@ import (
 // built. Afterwards it is a value, a reply or garbage, and the next Fits measures it.
 type results struct {
 	building    atomic.Int64 // reserved bytes
-	collections forcedCollections
+	collections collector.Throttle
 }
 
 // Fits reports whether a command may allocate size bytes now. It collects garbage if that is in the
@@ -25,13 +24,13 @@ func (w *Watch) Fits(size int64) (fits, soon bool) {
 	switch {
 	case !room.ResultFits(limit, w.Used(), size):
 		return false, r.building.Load() > 0
-	case room.ResultFits(limit, inUse()+r.building.Load()+growingBytes.Load(), size):
+	case room.ResultFits(limit, collector.ReadProcess().InUse+r.building.Load()+growingBytes.Load(), size):
 		w.returnFreePages(size)
 		return true, false
 	case r.building.Load() > 0:
 		return false, true
 	}
-	if !r.collections.makeRoom(func() bool { return room.ResultFits(limit, inUse()+growingBytes.Load(), size) }) {
+	if !r.collections.Retry(func() bool { return room.ResultFits(limit, collector.ReadProcess().InUse+growingBytes.Load(), size) }) {
 		return false, false
 	}
 	w.returnFreePages(size)
@@ -41,10 +40,10 @@ func (w *Watch) Fits(size int64) (fits, soon bool) {
 // returnFreePages returns memory to the system if size bytes do not fit beside the free pages, which
 // may be too scattered for them. The runtime skips that while it is busy collecting.
 func (w *Watch) returnFreePages(size int64) {
-	resident, collectorLimit := readResident()
-	resident += w.results.building.Load() + growingBytes.Load()
-	if resident+size > collectorLimit && size >= minScatteredBytes && !room.ResultFits(w.options.Limit(), resident, size) {
-		debug.FreeOSMemory()
+	p := collector.ReadProcess()
+	resident := p.Resident + w.results.building.Load() + growingBytes.Load()
+	if resident+size > p.Limit && size >= minScatteredBytes && !room.ResultFits(w.options.Limit(), resident, size) {
+		collector.Run(collector.Pages)
 	}
 }
 
@@ -76,15 +75,11 @@ func (w *Watch) ReserveBuffer(size int) bool {
 	fits := func() bool {
 		// Free pages count, because they may be too scattered for the buffer. Garbage within the
 		// collector's own limit is no reason to collect.
-		resident, collectorLimit := readResident()
+		p := collector.ReadProcess()
 		brink, _ := room.Brink(w.options.Limit())
-		return w.options.SharedHeap || resident+w.results.building.Load()+growingBytes.Load() <= max(brink, collectorLimit)
+		return w.options.SharedHeap || p.Resident+w.results.building.Load()+growingBytes.Load() <= max(brink, p.Limit)
 	}
-	if fits() {
-		return true
-	}
-	debug.FreeOSMemory() // the buffers of earlier requests may be in the way
-	if fits() {
+	if fits() || collector.Retry(collector.Pages, fits) { // the buffers of earlier requests may be in the way
 		return true
 	}
 	Made(size)
@@ -94,14 +89,3 @@ func (w *Watch) ReserveBuffer(size int) bool {
 
 // Made reports that a buffer of ReserveBuffer exists, so that measurements include it.
 func Made(size int) { growingBytes.Add(-int64(size)) }
-
-// inUse returns the bytes that the runtime can neither reuse nor return to the system.
-func inUse() int64 {
-	s := []metrics.Sample{
-		{Name: "/memory/classes/total:bytes"},
-		{Name: "/memory/classes/heap/released:bytes"},
-		{Name: "/memory/classes/heap/free:bytes"},
-	}
-	metrics.Read(s)
-	return int64(s[0].Value.Uint64() - s[1].Value.Uint64() - s[2].Value.Uint64())
-}

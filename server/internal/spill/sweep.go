@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"context"
 	"maps"
-	"runtime"
 	"slices"
 	"time"
 
 	"github.com/streamd/streamd/aof/bundles"
+	"github.com/streamd/streamd/server/internal/collector"
 )
 
 // A file may be deleted when none of these refers to it:
@@ -103,7 +103,7 @@ func (s *Spiller) sweep(mark bundles.Mark, names []bundles.Name, uptime time.Dur
 	imaged := s.images.among(unused)
 	if len(imaged) > 0 && uptime >= s.sweeps.collectAt {
 		s.sweeps.collectAt = uptime + collectEvery
-		runtime.GC() // an idle server would keep its old images for minutes
+		collector.Run(collector.Garbage) // an idle server would keep its old images for minutes
 		imaged = s.images.among(unused)
 	}
 	if _, err := s.store.Sweep(mark, func(name bundles.Name) bool { return !unused[name] || imaged[name] }); err != nil {

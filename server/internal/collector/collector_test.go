@@ -1,4 +1,4 @@
-package memwatch
+package collector
 
 import (
 	"runtime"
@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-func TestAwaitCollectorSparesARoomyProcess(t *testing.T) {
+func TestAwaitCollectsNothingFarBelowTheLimit(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 40))
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	AwaitCollector()
+	Await()
 	runtime.ReadMemStats(&after)
 	if after.NumForcedGC != before.NumForcedGC {
 		t.Error("garbage was collected far below the limit")
@@ -20,12 +20,12 @@ func TestAwaitCollectorSparesARoomyProcess(t *testing.T) {
 func TestWorthWaiting(t *testing.T) {
 	const limit = 1000
 	for name, c := range map[string]struct {
-		heap goHeap
+		heap Heap
 		want bool
 	}{
-		"much garbage":              {goHeap{all: 950, live: 900}, true},
-		"just collected":            {goHeap{all: 910, live: 900}, false},
-		"GOMEMLIMIT below the data": {goHeap{all: 3000, live: 2000}, false},
+		"much garbage":              {Heap{All: 950, Live: 900}, true},
+		"just collected":            {Heap{All: 910, Live: 900}, false},
+		"GOMEMLIMIT below the data": {Heap{All: 3000, Live: 2000}, false},
 	} {
 		if got := c.heap.worthWaiting(limit); got != c.want {
 			t.Errorf("%s: got %v", name, got)
