@@ -2,7 +2,6 @@ package executor
 
 import (
 	"github.com/streamd/streamd/server/command"
-	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 )
 
@@ -17,49 +16,42 @@ const (
 	fewBytes = 4 << 10
 )
 
-// backstops is the part of the executor that refuses the state of connections when the process has
-// no memory for it.
-type backstops struct {
-	buffers       memwatch.Backstop
-	registrations memwatch.Backstop
-}
-
-func newBackstops(w *memwatch.Watch) backstops {
-	return backstops{
-		buffers:       memwatch.NewBackstop(w, room.Buffers),
-		registrations: memwatch.NewBackstop(w, room.Registrations),
-	}
+func (b *backPressure) registers(bytes int) bool {
+	return b.memory.Ask(room.Registrations, int64(bytes)) == room.Granted
 }
 
 // mayRegister reports whether a connection may add names to a registry in which it has so many
 // already.
-func (b *backstops) mayRegister(names [][]byte, already int) bool {
+func (b *backPressure) mayRegister(names [][]byte, already int) bool {
 	size := textBytes(names)
 	few := already+len(names) <= fewKeys && size <= fewBytes
-	return few || b.registrations.Admits(size+len(names)*registeredBytes)
+	return few || b.registers(size+len(names)*registeredBytes)
 }
 
 // mayKeep reports whether a command may leave its arguments in the state of its connection, as
 // subscriptions, names and prefixes do. cost is their CostBytes.
-func (b *backstops) mayKeep(c *call, cost int) bool {
+func (b *backPressure) mayKeep(c *call, cost int) bool {
 	switch {
 	case c.spec.Work == room.Buffers && c.spec.Traits.Has(command.Subscriber):
 		return b.mayRegister(c.args[1:], c.s.Subs.Count())
 	case c.spec.Cats&command.CatConnection != 0:
-		return cost <= fewBytes || b.registrations.Admits(cost)
+		return cost <= fewBytes || b.registers(cost)
 	}
 	return true
 }
 
 // mayQueue reports whether a transaction may get another command. cost is its CostBytes. The gate
 // has asked for additions, which is enough until the queue is long.
-func (b *backstops) mayQueue(c *call, cost int) bool {
+func (b *backPressure) mayQueue(c *call, cost int) bool {
 	s := c.s
+	if cost >= stagedCommand && b.memory.Ask(room.Copies, 2*int64(cost)) != room.Granted { // in the queue and the log
+		return false
+	}
 	if s.QueueBytes <= fewBytes || c.spec.Flags&command.DenyOOM != 0 && s.QueueBytes <= stagedCommand {
 		return true
 	}
 	if len(s.Queue) == cap(s.Queue) {
 		cost += len(s.Queue) / 4 * 5 * queueSlotBytes
 	}
-	return b.buffers.Admits(cost)
+	return b.memory.Ask(room.Buffers, int64(cost)) == room.Granted
 }

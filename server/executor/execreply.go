@@ -82,8 +82,7 @@ func (r *execReply) makeRoom() {
 		r.cutChunk()
 	}
 	if !r.full {
-		fits, _ := r.memory.Fits(int64(r.w.Len()/4*5 + minExecChunk + r.commands*r.commandBytes))
-		r.full = !fits
+		r.full = r.memory.Ask(room.Copies, int64(r.w.Len()/4*5+minExecChunk+r.commands*r.commandBytes)) != room.Granted
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/need"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -180,15 +181,20 @@ type opOutcome struct {
 func (ex *Executor) applyOp(c *call, out *opOutcome) {
 	s, sh, op := c.s, c.shard, &c.op
 	step := &opSteps[op.Kind]
+	var err error
 	if step.before != nil {
-		if err := step.before(ex, c); err != nil {
-			if err == errAwaitsResults {
-				*out = opOutcome{res: machine.Empty, waits: true}
-				return
-			}
-			s.W.Error(err)
+		err = step.before(ex, c)
+	}
+	if err == nil && need.Grows(op.Kind) {
+		err = roomForResult(ex, c, op, sh)
+	}
+	if err != nil {
+		if err == errAwaitsResults {
+			*out = opOutcome{res: machine.Empty, waits: true}
 			return
 		}
+		s.W.Error(err)
+		return
 	}
 	if s.Task.Prepares() {
 		op.Draft = ex.tasks.bySession[s].prepared.draft
@@ -257,7 +263,7 @@ func (ex *Executor) block(c *call, op *machine.Op, blockMS int64) Outcome {
 		op.Nothing(&c.s.W)
 		return Done
 	}
-	if !ex.backstops.mayRegister(op.Args, 0) {
+	if !ex.pressure.mayRegister(op.Args, 0) {
 		c.s.W.Error(memwatch.ErrProcessFull)
 		return Done
 	}
@@ -305,7 +311,7 @@ func (ex *Executor) remember(c *call) {
 	}
 	tracking := ex.node.Tracking
 	tracking.Remember(s, keys)
-	if tracking.Keys() > fewKeys && !ex.backstops.mayRegister(keys, fewKeys) {
+	if tracking.Keys() > fewKeys && !ex.pressure.mayRegister(keys, fewKeys) {
 		tracking.Flushed() // clients then drop their caches, which frees the table
 	}
 }

@@ -125,7 +125,6 @@ type Executor struct {
 	departures  migrate.Departures
 	disk        diskReads
 	pressure    backPressure
-	backstops   backstops
 	shedding    shedding
 	timed       timedWork
 	expiry      expiry

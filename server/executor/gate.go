@@ -43,7 +43,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 			return turnAwayLarge(ex, c, err)
 		}
 	}
-	if spec.Local != nil && !ex.backstops.mayKeep(c, cost) {
+	if spec.Local != nil && !ex.pressure.mayKeep(c, cost) {
 		ex.reject(s, spec, memwatch.ErrProcessFull)
 		return Done
 	}

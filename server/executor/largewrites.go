@@ -93,12 +93,8 @@ func roomToExec(ex *Executor, c *call) error {
 // roomToWrite is admitLarge for a command of a script, which cannot wait.
 func (r *runningScript) roomToWrite(spec *command.Spec, args [][]byte) error {
 	size := textBytes(args)
-	copies := unstagedCopies(r.c, spec.Flags)
 	r.c.spec = spec
-	err := roomForCopies(r.ex, r.c, size, copies)
-	if err == errAwaitsResults {
-		return errNoRoom(spec, true, int64(copies)*int64(size))
-	}
+	err := roomForCopies(r.ex, r.c, size, unstagedCopies(r.c, spec.Flags))
 	if err != nil || r.c.shard.FrameBytes() > largeWrite { // a larger frame is copied as it grows, see Run.LogBytes
 		return err
 	}
@@ -128,16 +124,7 @@ func roomForCopies(ex *Executor, c *call, text, copies int) error {
 	if size == 0 {
 		return nil
 	}
-	onFollowers := followerCopies * int64(text)
-	switch fits, soon := ex.memory.Fits(size); {
-	case soon:
-		return errAwaitsResults
-	case !fits:
-		return errNoRoom(c.spec, true, size)
-	case !ex.memory.MajorityFits(c.shard.Machine, onFollowers):
-		return errNoRoomOnMajority(c.spec, onFollowers)
-	}
-	return nil
+	return ex.pressure.askToWrite(c.spec, c.shard.Machine, size, followerCopies*int64(text), !c.s.Scripted)
 }
 
 // turnAwayLarge lets a command wait that got errAwaitsResults, and refuses it otherwise.
@@ -147,10 +134,4 @@ func turnAwayLarge(ex *Executor, c *call, err error) Outcome {
 	}
 	ex.reject(c.s, c.spec, err)
 	return Done
-}
-
-// roomToCopy reports whether a transaction or a script can copy large arguments, and log them.
-func (b *backPressure) roomToCopy(cost int) bool {
-	fits, _ := b.memory.Fits(2 * int64(cost))
-	return fits
 }

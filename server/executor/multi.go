@@ -40,7 +40,7 @@ func (ex *Executor) runStep(c *call) Outcome {
 			s.W.Error(resp.Error("ERR WATCH inside MULTI is not allowed"))
 			return Done
 		}
-		if !ex.backstops.mayRegister(c.args[1:], len(s.Watching)) {
+		if !ex.pressure.mayRegister(c.args[1:], len(s.Watching)) {
 			s.WatchDirty = true // a pipeline must not run its transaction unguarded
 			s.W.Error(memwatch.ErrProcessFull)
 			return Done
@@ -79,7 +79,7 @@ func (ex *Executor) queue(c *call, cost int) {
 		s.Conn.Close("transaction larger than client-query-buffer-limit", true)
 		return
 	}
-	if cost >= stagedCommand && !ex.pressure.roomToCopy(cost) || !ex.backstops.mayQueue(c, cost) {
+	if !ex.pressure.mayQueue(c, cost) {
 		ex.reject(s, c.spec, memwatch.ErrProcessFull)
 		return
 	}

@@ -26,8 +26,7 @@ func (ex *Executor) makeParts() {
 	ex.memory = memwatch.New(h, node.Settings, memwatch.Options{
 		Logger: o.Logger, Limit: o.MemoryLimit, SharedHeap: o.SharedHeap,
 	})
-	ex.backstops = newBackstops(ex.memory)
-	node.Scripts.Admits = ex.backstops.registrations.Admits
+	node.Scripts.Admits = ex.pressure.registers
 	ex.saver = saving.New(h, saving.Options{
 		Settings: node.Settings, Logger: o.Logger, Log: o.Log, Replicated: o.Replicated,
 		Clock: ex.now, Background: ex.pressure.startSnapshot,

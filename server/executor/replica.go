@@ -11,6 +11,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/coldread"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -101,7 +102,7 @@ func (r replica) Commit(ops []byte) (err error) {
 	if err := r.sh.PaceReplica(); err != nil {
 		return err
 	}
-	if r.ex.memory.Exhausted(int64(len(ops))) {
+	if r.ex.memory.Ask(room.Committed, int64(len(ops))) == room.Refused {
 		return errReplicaFull
 	}
 	if machine.MayForesee(ops) {

@@ -22,7 +22,7 @@ func roomToReplay(ex *Executor, m *machine.Machine, op *machine.Op) error {
 		return nil
 	}
 	size := need.Request{Machine: m, Op: op, NowMS: op.AtMS, Whole: true}.Bytes()
-	if size >= room.MinAskedBytes && ex.memory.Exhausted(size) {
+	if size >= room.MinAskedBytes && ex.memory.Ask(room.Committed, size) == room.Refused {
 		return errReplicaFull
 	}
 	return nil
@@ -81,7 +81,7 @@ func (s *growingState) freeOld() bool {
 }
 
 func (s *growingState) mayGrow(bytes int) bool {
-	return !s.replica.ex.memory.Exhausted(int64(bytes)) || s.freeOld()
+	return s.replica.ex.memory.Ask(room.Committed, int64(bytes)) == room.Granted || s.freeOld()
 }
 
 // Commit implements journal.State.

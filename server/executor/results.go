@@ -18,25 +18,6 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// An op whose result grows with the data asks for memory before it runs. That is a part of
-// opStep.before, so that other ops pay nothing for it.
-func init() {
-	for kind := range opSteps {
-		if !need.Grows(machine.Kind(kind)) {
-			continue
-		}
-		first := opSteps[kind].before
-		opSteps[kind].before = func(ex *Executor, c *call) error {
-			if first != nil {
-				if err := first(ex, c); err != nil {
-					return err
-				}
-			}
-			return roomForResult(ex, c, &c.op, c.shard)
-		}
-	}
-}
-
 // errAwaitsResults means that a command has to wait until others have built their results.
 var errAwaitsResults = errors.New("other results take the memory")
 
@@ -56,14 +37,13 @@ func roomForResult(ex *Executor, c *call, op *machine.Op, shards ...*shard.Shard
 	if size < room.MinAskedBytes && !dumpsBundles(c, op) {
 		return nil
 	}
-	fits, soon := ex.memory.Fits(size)
-	switch {
-	case fits && op.Kind.Writes() && !ex.memory.MajorityFits(c.shard.Machine, size) && !request.Frees():
+	switch answer := ex.memory.Ask(room.Copies, size); {
+	case answer == room.Granted && op.Kind.Writes() && !ex.memory.MajorityFits(c.shard.Machine, size) && !request.Frees():
 		return errNoRoomOnMajority(c.spec, size)
-	case fits, !soon && request.Frees():
+	case answer == room.Granted, answer == room.Refused && request.Frees():
 		c.resultBytes = size
 		return nil
-	case soon && !ex.whole(c):
+	case answer == room.Wait && !ex.whole(c):
 		return errAwaitsResults
 	case op.Kind == machine.Dump:
 		return resp.Error(fmt.Sprintf("OOM a DUMP of this %s needs %d MiB, more than the process has left: "+
@@ -93,11 +73,18 @@ func (b *backPressure) roomToServe(w *waiter) error {
 	if size < room.MinAskedBytes {
 		return nil
 	}
-	if fits, _ := b.memory.Fits(size); !fits {
-		return errNoRoom(w.spec, true, size)
-	}
-	if !b.memory.MajorityFits(m, size) {
-		return errNoRoomOnMajority(w.spec, size)
+	return b.askToWrite(w.spec, m, size, size, false)
+}
+
+// askToWrite asks for the bytes that a write to m needs here, and on the followers of its majority.
+func (b *backPressure) askToWrite(spec *command.Spec, m *machine.Machine, size, onFollowers int64, mayWait bool) error {
+	switch answer := b.memory.Ask(room.Copies, size); {
+	case answer == room.Wait && mayWait:
+		return errAwaitsResults
+	case answer != room.Granted:
+		return errNoRoom(spec, true, size)
+	case !b.memory.MajorityFits(m, onFollowers):
+		return errNoRoomOnMajority(spec, onFollowers)
 	}
 	return nil
 }
@@ -190,7 +177,7 @@ func (r *runningScript) joinReply() {
 }
 
 func (r *runningScript) roomForReply(size int64) bool {
-	fits, _ := r.ex.memory.Fits(size)
+	fits := r.ex.memory.Ask(room.Copies, size) == room.Granted
 	if !fits {
 		r.run.Stop(errScriptReply)
 	}

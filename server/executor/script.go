@@ -68,10 +68,7 @@ func (ex *Executor) nextScript() *runningScript {
 		r.run = script.Run{
 			Call: r.call, MayCall: r.mayCall, Log: ex.logScript,
 			Failed: func(err resp.Error) { ex.node.Stats.Error(err.Code()) },
-			Fits: func(bytes int64) bool {
-				fits, _ := ex.memory.Fits(bytes)
-				return fits
-			},
+			Fits:   func(bytes int64) bool { return ex.memory.Ask(room.Copies, bytes) == room.Granted },
 		}
 		ex.script = r
 	}
@@ -164,7 +161,7 @@ func unquoteOOM(w *resp.Writer, replyAt int) {
 // prepareScript returns the script of a command and how many keys it names, or an error if it
 // cannot run.
 func (ex *Executor) prepareScript(c *call) (keys int, sc *script.Script, err error) {
-	if c.s.Input >= stagedCommand && !c.s.Multi && !ex.pressure.roomToCopy(c.s.Input) {
+	if c.s.Input >= stagedCommand && !c.s.Multi && ex.memory.Ask(room.Copies, 2*int64(c.s.Input)) != room.Granted {
 		return 0, nil, memwatch.ErrProcessFull
 	}
 	if c.spec.CallsFunction {

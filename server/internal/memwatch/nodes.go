@@ -3,7 +3,6 @@ package memwatch
 import (
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 )
@@ -58,18 +57,4 @@ func (w *Watch) OwnBudget() room.Budget {
 // MajorityFits reports whether the followers that m needs for its majority can allocate size bytes.
 func (w *Watch) MajorityFits(m *machine.Machine, size int64) bool {
 	return room.ReplicaFits(w.process.majorities[m], w.Used(), size)
-}
-
-// Exhausted reports whether size more bytes take the process to room.Brink even without its garbage.
-// For a small size it is cheap, because it relies on the measurements of collector.Await. It needs
-// no lock.
-func (w *Watch) Exhausted(size int64) bool {
-	above, backTo := room.Brink(w.options.Limit())
-	if size >= room.MinAskedBytes {
-		collector.ReadProcess()
-	}
-	if collector.LastResident.Load()+size <= above || w.options.SharedHeap {
-		return false
-	}
-	return !collector.Retry(collector.Pages, func() bool { return collector.ReadProcess().Resident+size <= backTo })
 }

@@ -2,7 +2,7 @@ package memwatch
 
 import "github.com/streamd/streamd/server/internal/room"
 
-// Programs reach a Watch through Executor.Memory, so the methods of release 0.6.0 stay.
+// Programs reach a Watch through Executor.Memory, so the methods of earlier releases stay.
 
 // Crowded reports whether the stage is at least room.Crowded.
 func (w *Watch) Crowded() bool { return w.Stage() >= room.Crowded }
@@ -20,3 +20,15 @@ func (w *Watch) HasRoom(size int) bool { return w.Reserve(size) }
 
 // Freed is Release.
 func (w *Watch) Freed(size int) { w.Release(size) }
+
+// Fits is Ask for room.Copies.
+func (w *Watch) Fits(size int64) (fits, soon bool) {
+	answer := w.Ask(room.Copies, size)
+	return answer == room.Granted, answer == room.Wait
+}
+
+// ReserveBuffer is Ask for room.Requests.
+func (w *Watch) ReserveBuffer(size int) bool { return w.askForBuffer(size) == room.Granted }
+
+// Exhausted reports whether Ask refuses room.Committed.
+func (w *Watch) Exhausted(size int64) bool { return w.askAtBrink(size) == room.Refused }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/settings"
 )
@@ -43,6 +44,7 @@ type Watch struct {
 	remeasurement remeasurement
 	bundles       bundleMemory
 	backPressure  backPressure
+	unasked       [room.Registrations + 1]int64 // by class: bytes since askForPiece last measured
 }
 
 // New returns a Watch, which knows the limit of the process after the first Tick.

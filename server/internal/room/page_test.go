@@ -117,8 +117,6 @@ var workTexts = map[Work]string{
 	OldLog:     "keeping the log until a regular snapshot, and for nodes that are behind",
 	Letters:    "dead letters, results of totals, and indexes of groups",
 	Replies:    "", // output has stages of its own, see allowanceTable and containerTable
-
-	Registrations: "", // see containerTable
 }
 
 func workTable(t *testing.T) table {

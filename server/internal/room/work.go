@@ -24,7 +24,21 @@ const (
 	Letters  // ops add dead letters, results of totals and indexes, see Budget.OpBytes
 	Replies  // output waits for slow readers, see Budget.OutputStage
 
+	// No stage bounds the next classes, but only a measurement of the process.
 	Registrations // clients keep watched keys, subscriptions, blocked reads and scripts, see SpareBytes
+	Copies        // a command builds its result, or copies its arguments or its reply
+	Requests      // an input buffer grows
+	Committed     // a replica applies what its leader has committed, see Brink
+)
+
+// Answer is what work gets that asks for memory.
+type Answer uint8
+
+// The Answers.
+const (
+	Granted Answer = iota
+	Wait           // other work is about to free memory
+	Refused
 )
 
 // Verdict says whether work may go on.
@@ -58,8 +72,6 @@ var rules = [...]struct{ memoryBounds, memoryStops, diskStops Stage }{
 	Replies:    {Tight, Critical, never},
 	OldLog:     {never, never, Tight},
 	Letters:    {Overfull, never, Critical},
-
-	Registrations: {never, never, never},
 }
 
 // InMemory returns the verdict for a stage of the memory.

@@ -38,3 +38,11 @@ func (w *Watch) Room(m *machine.Machine, db int) int64 {
 func (w *Watch) ScriptRoom() (bytes, heapBytes int64) {
 	return w.process.budget.ScriptBytes(w.reservations.bytes.Load())
 }
+
+// ScriptDataBytes returns room.Budget.ScriptDataBytes without regard to what a snapshot retains. Writes
+// wait for that memory, see SnapshotFills, and a start does not need it.
+func ScriptDataBytes(w *Watch, takesJob bool) int64 {
+	b, p := w.Budget(), &w.process
+	b.ProcessBytes += max(p.Live-p.Data-w.backPressure.besides, 0)
+	return b.ScriptDataBytes(takesJob)
+}

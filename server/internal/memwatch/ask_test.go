@@ -1,6 +1,10 @@
 package memwatch
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/streamd/streamd/server/internal/room"
+)
 
 type hostWithoutData struct{ Host }
 
@@ -10,14 +14,14 @@ func TestResultsWaitForEachOther(t *testing.T) {
 	const limit = 1 << 40
 	w := New(hostWithoutData{}, nil, Options{Limit: func() int64 { return limit }})
 	release := w.Build(limit / 2)
-	if fits, soon := w.Fits(limit / 2); fits || !soon {
-		t.Errorf("beside another result: fits %v, soon %v", fits, soon)
+	if got := w.Ask(room.Copies, limit/2); got != room.Wait {
+		t.Errorf("beside another result: %v", got)
 	}
 	release()
-	if fits, soon := w.Fits(limit); fits || soon {
-		t.Errorf("too large: fits %v, soon %v", fits, soon)
+	if got := w.Ask(room.Copies, limit); got != room.Refused {
+		t.Errorf("too large: %v", got)
 	}
-	if fits, _ := w.Fits(limit / 2); !fits {
+	if w.Ask(room.Copies, limit/2) != room.Granted {
 		t.Error("the memory was not released")
 	}
 }
