@@ -78,6 +78,8 @@ server/command, server/machine/types, server/internal/health < server/admin
 server/command, server/machine/set, server/origin, server/shard < server/follow
 server/internal/memwatch, internal/workers < server/follow
 server/session, server/shard < server/internal/handback, server/internal/saving
+server/session, server/shard < server/internal/diskwatch
+server/internal/diskwatch < server/executor
 server/session, server/shard, server/internal/memwatch, internal/workers < server/internal/spill
 server/machine, aof/bundles < server/internal/coldread
 server/session, server/shard, server/internal/coldread, internal/workers < server/internal/rdbsync

@@ -1,15 +1,18 @@
 package executor
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/diskwatch"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/internal/spill"
+	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -23,6 +26,7 @@ type backPressure struct {
 	tasks      *tasks
 	spill      *spill.Spiller
 	memory     *memwatch.Watch
+	space      *diskwatch.Watch
 	shedding   *shedding
 	lists      listBacklog
 	sooner     func()       // see Options.Sooner
@@ -76,21 +80,30 @@ func lacksMemory(err error) bool {
 	return errors.Is(err, resp.ErrOOM) || errors.Is(err, memwatch.ErrProcessFull) || errors.Is(err, memwatch.ErrMajorityFull)
 }
 
+func (b *backPressure) diskRefuses(m *machine.Machine) error {
+	return b.space.Refuses(m, b.spill.Behind())
+}
+
+// refuses returns the error for any addition to a database of m, nil if memory and disk have room.
+func (b *backPressure) refuses(m *machine.Machine, db int) error {
+	return cmp.Or(b.diskRefuses(m), b.memory.MemoryRefuses(m, db))
+}
+
 // roomToAdd returns the error for a command with DenyOOM, nil if memory and disk have room for it.
 // spec describes the command of c, or a command that its script calls.
 func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
-	err := b.memory.DiskRefuses(c.shard.Machine)
+	err := b.diskRefuses(c.shard.Machine)
 	if err == nil {
 		return b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
 	}
-	if !errors.Is(err, spill.ErrReserve) {
+	if !errors.Is(err, diskwatch.ErrReserve) {
 		return err
 	}
 	refused := func(q session.Queued) bool { return b.reserveRefuses(c, q.Spec.(*command.Spec)) }
 	acks := func(q session.Queued) bool { return q.Spec.(*command.Spec).Work == room.Acks }
 	exec := spec.Step == command.StepExec
 	// Only EXEC can tell whether a transaction acknowledges, so its commands are queued until then.
-	lends := c.s.Multi && spec == c.spec && room.Results.OnDisk(b.spill.Stage()) == room.Runs &&
+	lends := c.s.Multi && spec == c.spec && room.Results.OnDisk(b.space.Stage()) == room.Runs &&
 		(!exec || slices.ContainsFunc(c.s.Queue, acks))
 	if !lends && (b.reserveRefuses(c, spec) || exec && slices.ContainsFunc(c.s.Queue, refused)) {
 		return err
@@ -102,10 +115,10 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 // add jobs, so its first write never counts as room.Records.
 func (b *backPressure) reserveRefuses(c *call, spec *command.Spec) bool {
 	work := spec.Work
-	if addsRecord(spec) && !c.s.Scripted && b.spill.LendsToRecords() {
+	if addsRecord(spec) && !c.s.Scripted && b.space.LendsToRecords() {
 		work = room.Records
 	}
-	return work.OnDisk(max(b.spill.Stage(), room.Full)) == room.Stops
+	return work.OnDisk(max(b.space.Stage(), room.Full)) == room.Stops
 }
 
 // takesLastRoom reports whether a write runs although the log of its shard refuses others.
@@ -177,7 +190,7 @@ func (b *backPressure) awaitsPayment(c *call, cost int) bool {
 	if c.spec.Work != room.Additions && !addsEntries(c.spec) || c.s.InProcess || c.s.Task != 0 {
 		return false
 	}
-	admitted := b.shedding.disk.payment.Admit(cost)
+	admitted := b.space.Payment.Admit(cost)
 	if !admitted && b.tasks.waitUntil(c, b.clock.uptime+snapshotPoll) {
 		b.sooner()
 	}
@@ -186,7 +199,7 @@ func (b *backPressure) awaitsPayment(c *call, cost int) bool {
 
 // awaitsDisk parks a command that got err from the disk's reserve, if there may be room in a moment.
 func (b *backPressure) awaitsDisk(c *call, err error) bool {
-	if !errors.Is(err, spill.ErrReserve) || b.host.Stopping() || !b.shedding.disk.payment.Defers(b.clock.uptime) {
+	if !errors.Is(err, diskwatch.ErrReserve) || b.host.Stopping() || !b.space.Payment.Defers(b.clock.uptime) {
 		return false
 	}
 	b.tasks.waitForTick(c)
@@ -205,7 +218,7 @@ func (b *backPressure) delaysPiece(spec *command.Spec) bool {
 // for the last snapshot: on a busy machine they would share that priority. Nor can a crowded disk wait.
 // The caller does not hold the lock.
 func (b *backPressure) startSnapshot(write func()) {
-	if b.memory.TakeBraked() || b.spill.NearReserve() {
+	if b.memory.TakeBraked() || b.space.NearReserve() {
 		go write()
 		return
 	}

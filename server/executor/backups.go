@@ -35,4 +35,4 @@ func (ex *Executor) ServeUploader(u session.Uploader) {
 }
 
 // DiskReserve returns the disk space that must stay free for bundles. It is safe without the lock.
-func (ex *Executor) DiskReserve() int64 { return ex.spill.Reserve() }
+func (ex *Executor) DiskReserve() int64 { return ex.space.Reserve() }

@@ -44,7 +44,7 @@ func (ex *Executor) activeDelays(c *call, cost int) (active delays) {
 	if ex.memory.Brakes() || ex.memory.NearFull() {
 		active |= delaySnapshot
 	}
-	if ex.shedding.disk.payment.Brakes() {
+	if ex.space.Payment.Brakes() {
 		active |= delayPayment
 	}
 	if cost >= stagedCommand {

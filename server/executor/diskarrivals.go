@@ -32,7 +32,7 @@ func (a *arrivals) arrived(bytes int64) {
 // refuses reports whether producers are refused for lack of room.
 func (a *arrivals) refuses(sh *shard.Shard, db int) bool {
 	p := a.pressure
-	return p.memory.MemoryRefuses(sh.Machine, db) != nil || p.spill.Stage() >= room.Full
+	return p.memory.MemoryRefuses(sh.Machine, db) != nil || p.space.Stage() >= room.Full
 }
 
 // withholding says why the due entries of a stream stay on disk for now.
@@ -67,7 +67,7 @@ func (a *arrivals) ask(sh *shard.Shard, db int, key []byte, awaited bool, steps 
 	// It gets few if they have to stay in memory, because there may be many such streams.
 	// Thousands of them would still take the last memory, so that is left to those with workers.
 	if o.Stream.ResidentBytes() < machine.MinBundleBytes && (awaited || !p.memory.Critical()) {
-		if !p.spill.Spills() || p.spill.Full() || noSpace {
+		if !p.spill.Spills() || p.space.Full() || noSpace {
 			steps = min(steps, minCatchUp)
 		}
 		return notWithheld, steps

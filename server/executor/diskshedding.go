@@ -14,7 +14,7 @@ const replayingMS = 5000
 type diskShedding struct {
 	node    *session.Node
 	timed   *timedWork
-	payment room.Payment
+	payment *room.Payment
 	survey  spareSurvey
 	asked   bool        // this review has used the survey
 	crowded atomic.Bool // see room.Outlook.Crowded

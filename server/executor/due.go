@@ -190,5 +190,5 @@ func (tw *timedWork) dueArgs(sh *shard.Shard, db int, key []byte) (waiting [][]b
 		return waiting, false
 	}
 	tw.payment.Arrives(room.Additions)
-	return waiting, tw.memory.Refuses(sh.Machine, db) != nil
+	return waiting, tw.disk.arrivals.pressure.refuses(sh.Machine, db) != nil
 }

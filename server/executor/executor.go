@@ -15,6 +15,7 @@ import (
 	"github.com/streamd/streamd/server/follow"
 	"github.com/streamd/streamd/server/holdfile"
 	"github.com/streamd/streamd/server/internal/budget"
+	"github.com/streamd/streamd/server/internal/diskwatch"
 	"github.com/streamd/streamd/server/internal/handback"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/rdbsync"
@@ -118,6 +119,7 @@ type Executor struct {
 	workers     *workers.Pool
 	memory      *memwatch.Watch
 	saver       *saving.Saver
+	space       *diskwatch.Watch
 	spill       *spill.Spiller
 	sources     *follow.Sources
 	handback    *handback.Recorder

@@ -162,7 +162,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.DenyOOM != 0 {
-		ex.shedding.disk.payment.Arrives(spec.Work)
+		ex.space.Payment.Arrives(spec.Work)
 		if err := ex.pressure.roomToAdd(c, spec); err != nil && (!lacksMemory(err) || !ex.pressure.drains(c, err)) {
 			return err
 		}

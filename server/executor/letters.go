@@ -36,7 +36,7 @@ func (b *backPressure) shortenFailure(m *machine.Machine, op *machine.Op) {
 	if op.Flags&machine.NackError == 0 {
 		return
 	}
-	if b.memory.Refuses(m, op.DB) != nil {
+	if b.refuses(m, op.DB) != nil {
 		op.SetFailure(streams.ErrorLine(op.Failure()))
 	}
 	budget := b.memory.Budget()

@@ -8,6 +8,7 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/follow"
+	"github.com/streamd/streamd/server/internal/diskwatch"
 	"github.com/streamd/streamd/server/internal/handback"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/rdbsync"
@@ -35,7 +36,7 @@ func (ex *Executor) makeParts() {
 	ex.makeDiskParts()
 	ex.sources = follow.NewSources(h, follow.Options{
 		Node: node, Table: o.Table, Logger: o.Logger, Workers: ex.workers, Memory: ex.memory,
-		Clock: ex.now, Replicated: o.Replicated,
+		Clock: ex.now, Replicated: o.Replicated, DiskRefuses: ex.pressure.diskRefuses,
 	})
 	ex.handback = handback.New(h, node)
 	ex.syncs = rdbsync.New(h, node, ex.workers, command.Version)
@@ -68,12 +69,12 @@ func (ex *Executor) makeParts() {
 	ex.turns = pieceScheduler{sooner: o.Sooner}
 	ex.expiry = expiry{host: h, node: node, clock: clock, meter: &ex.meter, timed: &ex.timed}
 	ex.timed = timedWork{
-		host: h, clock: clock, meter: &ex.meter, memory: ex.memory, payment: &ex.shedding.disk.payment,
+		host: h, clock: clock, meter: &ex.meter, memory: ex.memory, payment: &ex.space.Payment,
 		tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, expiry: &ex.expiry,
 	}
 	ex.shedding = shedding{
 		timed: &ex.timed, memory: ex.memory, spill: ex.spill, surveys: map[shortage]*spareSurvey{},
-		disk:  diskShedding{node: node, timed: &ex.timed},
+		disk:  diskShedding{node: node, payment: &ex.space.Payment, timed: &ex.timed},
 		early: earlyDeletions{node: node, logger: o.Logger},
 	}
 	ex.sieves = sieves{host: h, meter: &ex.meter, tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, sooner: o.Sooner}
@@ -88,20 +89,24 @@ func (ex *Executor) makeParts() {
 	}
 	ex.splits = splits{
 		host: h, node: node, clock: clock, tasks: &ex.tasks, turns: &ex.turns, ticks: &ex.ticks,
-		parked: &ex.parked, slots: &ex.slots, spill: ex.spill, freeSpace: o.FreeSpace,
+		parked: &ex.parked, slots: &ex.slots, spill: ex.spill, space: ex.space, freeSpace: o.FreeSpace,
 	}
 }
 
 // makeDiskParts builds the parts that move old entries to disk and read them back.
 func (ex *Executor) makeDiskParts() {
 	o, h, node, clock := &ex.options, partHost{ex}, ex.node, &ex.batchClock
+	ex.space = diskwatch.New(h, diskwatch.Options{
+		Store: o.Bundles, Settings: node.Settings, Logger: o.Logger, Saving: ex.saver.Running, StartEarly: ex.saver.StartEarly,
+		FreeSpace: o.FreeSpace, Tight: o.DiskTight, Replicated: o.Replicated,
+	})
 	ex.spill = spill.New(h, spill.Options{
 		Store: o.Bundles, Settings: node.Settings, Logger: o.Logger, Workers: ex.workers, Memory: ex.memory, Saver: ex.saver,
-		MemoryLimit: o.MemoryLimit, FreeSpace: o.FreeSpace, Sooner: o.Sooner, Replicated: o.Replicated, Tight: o.DiskTight,
-		Payment: &ex.shedding.disk.payment,
+		MemoryLimit: o.MemoryLimit, Sooner: o.Sooner, Disk: ex.space, Payment: &ex.space.Payment,
 	})
+	ex.memory.AlsoRefuse(ex.pressure.diskRefuses) // for the programs that ask the Watch
 	ex.pressure = backPressure{
-		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory, shedding: &ex.shedding,
+		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory, space: ex.space, shedding: &ex.shedding,
 		sooner: o.Sooner, background: o.Background,
 	}
 	ex.disk = diskReads{
@@ -119,14 +124,14 @@ func (ex *Executor) makeDiskParts() {
 func (ex *Executor) Spiller() *spill.Spiller { return ex.spill }
 
 // DiskFull reports whether this node has reached its disk reserve. It is safe without the lock.
-func (ex *Executor) DiskFull() bool { return ex.spill.Full() }
+func (ex *Executor) DiskFull() bool { return ex.space.Full() }
 
 // DiskCrowded reports whether this node's disk takes additions only if as much data goes. It is safe
 // without the lock.
 func (ex *Executor) DiskCrowded() bool { return ex.shedding.disk.crowded.Load() }
 
 // DiskScarce is like DiskFull, for half of the reserve.
-func (ex *Executor) DiskScarce() bool { return ex.spill.Scarce() }
+func (ex *Executor) DiskScarce() bool { return ex.space.Scarce() }
 
 // ResumeSource makes a single server resume following its source, see follow.Sources.Resume.
 func (ex *Executor) ResumeSource() {

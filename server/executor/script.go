@@ -223,8 +223,8 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 	case f&script.NoWrites == 0 && spec.Flags&command.ReadOnly != 0:
 		return errScriptRO
 	case f&(script.NoWrites|script.AllowOOM) == 0:
-		ex.shedding.disk.payment.Arrives(room.Additions)
-		if err := ex.memory.Refuses(ex.shards[0].Machine, 0); err == resp.ErrOOM {
+		ex.space.Payment.Arrives(room.Additions)
+		if err := ex.pressure.refuses(ex.shards[0].Machine, 0); err == resp.ErrOOM {
 			return errScriptOOM
 		} else if err != nil {
 			return err
@@ -305,7 +305,7 @@ func (r *runningScript) admit(args [][]byte) (*command.Spec, error) {
 	if r.readOnly && !r.tried && (writes || spec.Traits.Has(command.Publishes)) {
 		return spec, errCallRO
 	}
-	ex.shedding.disk.payment.Arrives(spec.Work)
+	ex.space.Payment.Arrives(spec.Work)
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
 		if err := ex.pressure.roomToAdd(r.c, spec); err != nil && !movesJob(spec, err) {
 			ex.pressure.noteRefusal(spec, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/internal/slots"
+	"github.com/streamd/streamd/server/internal/diskwatch"
 	"github.com/streamd/streamd/server/internal/spill"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -45,6 +46,7 @@ type splits struct {
 	parked    *parking
 	slots     *slotRules
 	spill     *spill.Spiller
+	space     *diskwatch.Watch
 	freeSpace func() (free int64, ok bool) // see Options.FreeSpace
 
 	dividing int           // number of shards whose keys are being handed to a child
@@ -93,7 +95,7 @@ func (sp splitter) MaySplit(force bool) (err error) {
 		case err != nil:
 		case !sp.sh.Dividing() && sp.sh.Machine.Lagging(): // the child could make no snapshot
 			err = errRollout
-		case sp.spill.Full() || known && free < sp.sh.Machine.SizeBytes():
+		case sp.space.Full() || known && free < sp.sh.Machine.SizeBytes():
 			err = journal.ErrNoSpace
 		case !force && scriptMS != 0 && sp.clock.nowMS-scriptMS < scriptsCountFor.Milliseconds():
 			err = errCrossLua

@@ -151,7 +151,7 @@ func (ex *Executor) periodic(second bool) {
 	ex.takeRates()
 	ex.watchMemory()
 	ex.spill.Review()
-	ex.spill.SaveEarly()
+	ex.space.SaveEarly()
 	ex.shedding.review(ex.saver.Running() != nil)
 	ex.expiry.expireSome()
 	if second {

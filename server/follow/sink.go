@@ -361,8 +361,8 @@ func (k *sink) room(grows bool) error {
 	if grows && k.all.memory.ProcessFull() {
 		return memwatch.ErrProcessFull
 	}
-	if grows {
-		return k.all.memory.DiskRefuses(k.apply.Shard.Machine)
+	if grows && k.all.diskRefuses != nil {
+		return k.all.diskRefuses(k.apply.Shard.Machine)
 	}
 	return nil
 }

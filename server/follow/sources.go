@@ -48,19 +48,22 @@ type Options struct {
 	Memory     *memwatch.Watch
 	Clock      func() time.Time
 	Replicated bool // the server is a node of a cluster
+	// DiskRefuses returns an error if the disk takes no additions to a state. It may be nil.
+	DiskRefuses func(*machine.Machine) error
 }
 
 // Sources holds the connections of a server to its sources. Callers hold the host's lock, unless a
 // method says otherwise.
 type Sources struct {
-	host       Host
-	node       *session.Node
-	table      *command.Table
-	logger     *slog.Logger
-	workers    *workers.Pool
-	memory     *memwatch.Watch
-	now        func() time.Time
-	replicated bool
+	host        Host
+	node        *session.Node
+	table       *command.Table
+	logger      *slog.Logger
+	workers     *workers.Pool
+	memory      *memwatch.Watch
+	diskRefuses func(*machine.Machine) error
+	now         func() time.Time
+	replicated  bool
 
 	// links has the link of each shard that is led here and follows a source.
 	links map[*shard.Shard]*sourceLink
@@ -76,7 +79,8 @@ type Sources struct {
 func NewSources(host Host, o Options) *Sources {
 	return &Sources{
 		host: host, node: o.Node, table: o.Table, logger: o.Logger, workers: o.Workers, memory: o.Memory,
-		now: o.Clock, replicated: o.Replicated, links: map[*shard.Shard]*sourceLink{},
+		diskRefuses: o.DiskRefuses,
+		now:         o.Clock, replicated: o.Replicated, links: map[*shard.Shard]*sourceLink{},
 	}
 }
 

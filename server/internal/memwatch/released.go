@@ -1,6 +1,11 @@
 package memwatch
 
-import "github.com/streamd/streamd/server/internal/room"
+import (
+	"cmp"
+
+	"github.com/streamd/streamd/server/internal/room"
+	"github.com/streamd/streamd/server/machine"
+)
 
 // Programs reach a Watch through Executor.Memory, so the methods of earlier releases stay.
 
@@ -32,3 +37,19 @@ func (w *Watch) ReserveBuffer(size int) bool { return w.askForBuffer(size) == ro
 
 // Exhausted reports whether Ask refuses room.Committed.
 func (w *Watch) Exhausted(size int64) bool { return w.askAtBrink(size) == room.Refused }
+
+// AlsoRefuse makes Refuses return the errors of f too; nil: there are none.
+func (w *Watch) AlsoRefuse(f func(*machine.Machine) error) { w.alsoRefuses = f }
+
+// DiskRefuses returns the error of the function that AlsoRefuse was given.
+func (w *Watch) DiskRefuses(m *machine.Machine) error {
+	if w.alsoRefuses == nil {
+		return nil
+	}
+	return w.alsoRefuses(m)
+}
+
+// Refuses returns the error of DiskRefuses, or else that of MemoryRefuses.
+func (w *Watch) Refuses(m *machine.Machine, db int) error {
+	return cmp.Or(w.DiskRefuses(m), w.MemoryRefuses(m, db))
+}

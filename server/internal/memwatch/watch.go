@@ -44,6 +44,7 @@ type Watch struct {
 	remeasurement remeasurement
 	bundles       bundleMemory
 	backPressure  backPressure
+	alsoRefuses   func(*machine.Machine) error  // see AlsoRefuse
 	unasked       [room.Registrations + 1]int64 // by class: bytes since askForPiece last measured
 }
 
@@ -79,17 +80,9 @@ func (s *memorySum) farBelow(m *machine.Machine, db int, own, limit int64) bool 
 // count here, but as reservations.
 func (w *Watch) Used() int64 { return restBytes + w.host.StateBytes() + w.bundles.bytes }
 
-// Refuses returns the error for commands that add to keys and values (command.DenyOOM), nil if
+// MemoryRefuses returns the error for commands that add to keys and values (command.DenyOOM), nil if
 // there is memory. Such commands are refused if keys and values use more than maxmemory, or if the
 // process is close to its memory limit. m and db say where the command is likely to write.
-func (w *Watch) Refuses(m *machine.Machine, db int) error {
-	if err := w.DiskRefuses(m); err != nil {
-		return err
-	}
-	return w.MemoryRefuses(m, db)
-}
-
-// MemoryRefuses is Refuses without DiskRefuses.
 func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
 	limit, process := w.settings.MaxMemory(), w.process.tightest.ProcessBytes
 	if limit == 0 && process == 0 {

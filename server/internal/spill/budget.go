@@ -112,9 +112,7 @@ func (s *Spiller) weigh() {
 	// Many small streams may take all the memory, and waiting does not free them.
 	b.behind = b.memory > 0 && n.PendingBytes > 0 && (b.backlogged || excess+n.PendingBytes > b.memory/4) &&
 		entries+n.PendingBytes+kept > b.memory+b.grace
-	if s.store.WriteError() != nil {
-		s.options.Memory.AlsoRefuse(s.refuses)
-	} else if b.behind {
+	if b.behind && s.store.WriteError() == nil {
 		s.reschedule(Poll)
 	}
 }

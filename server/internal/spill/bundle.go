@@ -3,7 +3,6 @@ package spill
 import (
 	"time"
 
-	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/shard"
 	"github.com/streamd/streamd/stream"
@@ -83,14 +82,14 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 		switch {
 		case s.rules.eager || b.exhausted:
 			limit = 0
-		case uptime < p.pressedUntil, s.reserve.bundled && s.options.Payment.Outlook.Outgrown(): // keep snapshots small
+		case uptime < p.pressedUntil, s.bundled && s.options.Payment.Outlook.Outgrown(): // keep snapshots small
 			limit /= 2
 		default:
 			p.chosen = nil
 		}
 		entries, _ := sh.Machine.EntryBytes()
 		entries += s.delayedBytes(sh)
-		if entries <= limit || !sh.MayBundle() || s.Stage() >= room.Overfull && s.atReserve(sh) {
+		if entries <= limit || !sh.MayBundle() || !s.disk.TakesBundles(sh) {
 			continue
 		}
 		p.pressedUntil = uptime + pressedFor

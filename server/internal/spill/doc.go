@@ -11,7 +11,7 @@
 //	sweep.go    deleting files, and the snapshot that frees them
 //	replay.go   the snapshot that keeps a start quick
 //	damage.go   the snapshot and the rewrites that follow damage
-//	reserve.go  the disk reserve
+//	reserve.go  what the disk's reserve leaves to bundles
 //
 // The leader of a shard logs an op for each bundle, so all replicas make the same ones. Deleting
 // files is up to each node.

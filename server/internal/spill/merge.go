@@ -128,7 +128,7 @@ func (s *Spiller) stepMerge(u *run) (waits, over bool) {
 	if !s.host.Rewrite(u.shard, op) {
 		return true, false
 	}
-	s.reserve.unseen += max(s.store.PendingBytes()-pending, 0)
+	s.unseen += max(s.store.PendingBytes()-pending, 0)
 	u.begun = true
 	s.rewrites.next = s.host.Age() + rewriteEvery
 	o := u.shard.Machine.StreamAt(u.db, op.Key)

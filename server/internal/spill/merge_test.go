@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/aof/crashfs"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	_ "github.com/streamd/streamd/server/machine/types"
 	"github.com/streamd/streamd/server/shard"
@@ -45,10 +46,15 @@ func newMergeRig(t *testing.T) *mergeRig {
 	}
 	t.Cleanup(func() { store.Close() })
 	r := &mergeRig{t: t, shard: &shard.Shard{Machine: machine.New(1)}, random: rand.New(rand.NewPCG(1, 0))}
-	r.spiller = New(r, Options{Store: store})
+	r.spiller = New(r, Options{Store: store, Disk: ampleDisk{}})
 	r.spiller.rules = &mergeRules
 	return r
 }
+
+type ampleDisk struct{ Disk }
+
+func (ampleDisk) Scarce() bool   { return false }
+func (ampleDisk) Own() room.Disk { return room.Disk{} }
 
 func (*mergeRig) Age() time.Duration { return 0 }
 

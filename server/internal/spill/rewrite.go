@@ -179,7 +179,8 @@ func (u *run) current() (names []bundles.Name, same bool) {
 // stepRewrites proposes the next rewrite of the queue.
 func (s *Spiller) stepRewrites() {
 	r := &s.rewrites
-	for len(r.queue) > 0 && s.roomToRewrite() && s.writerHasRoom(true) {
+	// Rewrites may use a part of the reserve, because they free more than they write.
+	for len(r.queue) > 0 && !s.disk.Scarce() && s.writerHasRoom(true) {
 		if wait := r.next - s.host.Age(); wait > 0 && !s.rules.eager {
 			s.reschedule(wait)
 			return

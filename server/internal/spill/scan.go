@@ -41,7 +41,7 @@ func (s *Spiller) scanIsDue() bool {
 		return false
 	case v.urgent, since >= s.rules.scanEvery && v.ops != s.countOps():
 		return true
-	case s.NearReserve() || s.sweeps.saving:
+	case s.disk.NearReserve() || s.sweeps.saving:
 		return since >= sweepEvery
 	}
 	return since >= usualRules.scanEvery
@@ -65,8 +65,8 @@ func (s *Spiller) stepScan() {
 		v.began, v.ops, v.mark = s.host.Age(), s.countOps(), s.store.Mark()
 		v.urgent, v.number = false, v.number+1
 		s.rewrites.begin(s.rules, v.began, s.host.NowMS(), s.store.Damaged())
-		s.rewrites.starved = s.reserve.starved
-		s.reserve.starved = false
+		s.rewrites.starved = s.starved
+		s.starved = false
 		for _, sh := range shards {
 			v.walks = append(v.walks, sh.Machine.WalkBundles())
 		}

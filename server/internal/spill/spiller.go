@@ -30,10 +30,6 @@ type Host interface {
 	// Crowd returns the number of shards on the fullest node that has a replica of sh. They share
 	// that node's memory.
 	Crowd(sh *shard.Shard) int
-	// PeersLackRoom reports whether no majority of the nodes of sh is above its disk reserve.
-	PeersLackRoom(sh *shard.Shard) bool
-	// PeersCrowded reports whether sh has a majority with room only if its data does not grow.
-	PeersCrowded(sh *shard.Shard) bool
 	// Rewrite proposes a StreamRewrite, or gives it up if a block is damaged. It returns false if
 	// it has to load blocks first, and is then called again.
 	Rewrite(sh *shard.Shard, op *machine.Op) (done bool)
@@ -43,7 +39,6 @@ type Host interface {
 type Saver interface {
 	Running() <-chan struct{}
 	Schedule()
-	StartEarly() bool
 	Status() session.LogStatus
 }
 
@@ -54,26 +49,29 @@ type Options struct {
 	Logger      *slog.Logger
 	Workers     *workers.Pool
 	Memory      *memwatch.Watch
+	Disk        Disk
 	Payment     *room.Payment
 	Saver       Saver
-	Sooner      func()                       // tells the host that Next has changed
-	MemoryLimit func() int64                 // returns the bytes that the process may use, 0 if unknown
-	FreeSpace   func() (free int64, ok bool) // of the data directory; nil: unknown
-	Tight       func(bool)                   // is told whether room.OldLog has to go; may be nil
-	Replicated  bool                         // the server is a node of a cluster
+	Sooner      func()       // tells the host that Next has changed
+	MemoryLimit func() int64 // returns the bytes that the process may use, 0 if unknown
 }
 
 // Spiller makes, rewrites and deletes the bundles of a server.
 type Spiller struct {
+	releasedDisk
 	host    Host
+	disk    Disk
 	options Options
 	store   *bundles.Store
 	rules   *rules
 
-	active bool          // stream-memory is set, or there are bundles
-	next   time.Duration // uptime at which the next step is due
-	added  int           // bytes that clients have added since the last step
-	op     machine.Op
+	bundled bool          // there were bundles at the last Review
+	starved bool          // delayed entries have waited for disk space since the last scan began
+	unseen  int64         // bytes of unwritten bundles at the last Review, and of arrivals and merges since
+	active  bool          // stream-memory is set, or there are bundles
+	next    time.Duration // uptime at which the next step is due
+	added   int           // bytes that clients have added since the last step
+	op      machine.Op
 
 	budget   budget
 	shares   []share // indexed like host.Shards
@@ -81,8 +79,6 @@ type Spiller struct {
 	rewrites rewrites
 	sweeps   sweeps
 	images   images
-	reserve  reserve
-	turnover turnover
 	damaged  int64 // damaged bundles at the last Review
 	replay   replayCost
 	scrub    *scrub // nil: none is under way
@@ -97,7 +93,7 @@ const (
 
 // New returns a Spiller, which knows its settings after the first Review.
 func New(host Host, o Options) *Spiller {
-	return &Spiller{host: host, options: o, store: o.Store, rules: &usualRules, next: never}
+	return &Spiller{releasedDisk: o.Disk, host: host, disk: o.Disk, options: o, store: o.Store, rules: &usualRules, next: never}
 }
 
 // Active reports whether commands have to call Admit.
@@ -128,7 +124,9 @@ func (s *Spiller) Review() {
 	s.store.SetForget(s.rules.eager)
 	s.scan.wanted = some
 	s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.scan.walks != nil || s.scrub != nil
-	s.checkReserve(some)
+	s.bundled = some
+	s.unseen = s.store.PendingBytes()
+	s.disk.Check(some, s.sweeps.reclaimable)
 	if !s.active && !was {
 		return
 	}
@@ -224,21 +222,15 @@ func (s *Spiller) Status() session.DiskStatus {
 		return session.DiskStatus{}
 	}
 	n := s.store.Stats()
-	free, _ := s.freeSpace()
-	files, _ := s.measureFiles()
 	entries, _ := s.entryBytes()
-	lenient := s.reserve.own.Guarded && s.reserve.own.Lenient
-	disk := s.diskBudget(&files, !lenient)
-	disk.Jobs = s.reserve.own.Jobs
-	disk.Guarded = s.reserve.own.Guarded
-	return session.DiskStatus{
+	st := session.DiskStatus{
 		Bundles: n.Bundles, FileBytes: n.FileBytes, ReclaimableBytes: min(s.sweeps.reclaimable, n.FileBytes),
-		FreeBytes: free, ReserveBytes: disk.Floor(), Full: s.Full(), ExcessBytes: s.reserve.excess,
 		Reads: n.Reads, Damaged: n.Damaged, Healed: n.Healed, Stalls: n.Stalls, WriteErrors: n.WriteErrors,
 		StreamMemory: s.budget.memory, EntryBytes: entries, CachedBytes: n.CachedBytes, PendingBytes: n.PendingBytes,
 		RefusedMS: s.budget.refusedMS, LackedRoomMS: s.lackedRoomMS(),
-		SnapshotFits: !disk.Below(disk.Snapshot),
 	}
+	s.disk.Status(&st)
+	return st
 }
 
 func (s *Spiller) lackedRoomMS() (ms int64) {

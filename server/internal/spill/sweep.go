@@ -133,7 +133,7 @@ func (s *Spiller) reclaim(unused map[bundles.Name]int64) {
 	}
 	writes := s.host.StateBytes()
 	frees := files + log.Size + max(s.snapshotBytes()-writes, 0)
-	worth := files > 0 && (frees > writes || s.NearReserve())
+	worth := files > 0 && (frees > writes || s.disk.NearReserve())
 	if !worth || !log.Enabled || saver.Running() != nil || s.host.Age() < w.saveAt {
 		return
 	}

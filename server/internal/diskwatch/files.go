@@ -1,10 +1,11 @@
-package spill
+package diskwatch
 
 import (
 	"time"
 
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/session"
 )
 
 // turnover follows the log and the state from one snapshot to the next.
@@ -20,23 +21,46 @@ type turnover struct {
 	backoff time.Duration
 }
 
+func (w *Watch) freeSpace() (free int64, ok bool) {
+	if w.options.FreeSpace == nil {
+		return 0, false
+	}
+	return w.options.FreeSpace()
+}
+
+// Status measures the disk anew, and fills in its figures.
+func (w *Watch) Status(st *session.DiskStatus) {
+	files, _ := w.measureFiles()
+	own := w.Own()
+	disk := w.diskBudget(&files, !own.Guarded || !own.Lenient)
+	disk.Jobs = own.Jobs
+	disk.Guarded = own.Guarded
+	st.FreeBytes, _ = w.freeSpace()
+	st.ReserveBytes = disk.Floor()
+	st.Full = w.Full()
+	st.SnapshotFits = !disk.Below(disk.Snapshot)
+	if own.Guarded {
+		st.ExcessBytes = w.excess
+	}
+}
+
 // measureFiles reports false if the free space is unknown. A snapshot that is being written counts
 // as free space, because the reserve is there for it.
-func (s *Spiller) measureFiles() (f room.Files, known bool) {
-	f.Free, known = s.freeSpace()
-	f.Log = s.host.Shards()[0].LogBytes()
-	f.Bundles = s.store.Stats().FileBytes
-	for _, sh := range s.host.Shards() {
+func (w *Watch) measureFiles() (f room.Files, known bool) {
+	f.Free, known = w.freeSpace()
+	f.Log = w.host.Shards()[0].LogBytes()
+	f.Bundles = w.options.Store.Stats().FileBytes
+	for _, sh := range w.host.Shards() {
 		entries := int64(0)
 		if f.Bundles > 0 {
 			entries, _ = sh.Machine.EntryBytes()
 		}
 		f.AddShard(sh.SnapshotBytes(), sh.Machine.SizeBytes(), entries/8*7)
 	}
-	if s.options.Saver.Running() == nil {
-		s.turnover.idleUsable = f.Usable()
+	if w.options.Saving() == nil {
+		w.turnover.idleUsable = f.Usable()
 	}
-	f.Free += min(max(s.turnover.idleUsable-f.Usable(), 0), f.Disk().Snapshot)
+	f.Free += min(max(w.turnover.idleUsable-f.Usable(), 0), f.Disk().Snapshot)
 	return f, known
 }
 
@@ -44,8 +68,8 @@ func (s *Spiller) measureFiles() (f room.Files, known bool) {
 const sampledKeys = 512
 
 // countJobs estimates room.Disk.Jobs for a single server.
-func (s *Spiller) countJobs() (jobs int64) {
-	m := s.host.Shards()[0].Machine
+func (w *Watch) countJobs() (jobs int64) {
+	m := w.host.Shards()[0].Machine
 	for db := range m.Databases() {
 		if m.BytesOf(db) > m.SizeBytes()/100 {
 			machine.SampleKeys(m, db, sampledKeys, func(k machine.SampledKey) { jobs += int64(k.Weight * float64(k.Jobs)) })
@@ -54,27 +78,16 @@ func (s *Spiller) countJobs() (jobs int64) {
 	return jobs
 }
 
-// SnapshotCannotFit reports whether the entries of a single server's streams alone exceed the free
-// space. They take about as much in a snapshot as in memory, unlike small keys.
-func (s *Spiller) SnapshotCannotFit() bool {
-	disk := s.reserve.own
-	if !disk.Lenient || !disk.Below(disk.Snapshot) {
-		return false
-	}
-	entries, _ := s.entryBytes()
-	return disk.Below(min(entries, disk.Snapshot) / 8 * 7)
-}
-
 // SaveEarly begins a snapshot if the disk cannot wait for the next automatic one. The host calls it
-// after Review, between commands.
-func (s *Spiller) SaveEarly() {
-	disk, first := s.reserve.own, s.host.Shards()[0]
+// after Check, between commands.
+func (w *Watch) SaveEarly() {
+	disk, first := w.Own(), w.host.Shards()[0]
 	if !disk.Guarded || !first.Logged() {
 		return
 	}
 	logBytes := first.LogBytes()
-	t, saver, state := &s.turnover, s.options.Saver, s.host.StateBytes()
-	running := saver.Running()
+	t, state := &w.turnover, w.host.StateBytes()
+	running := w.options.Saving()
 	if running != nil && running != t.saving {
 		t.logged = 0
 		t.peakState = 0
@@ -85,16 +98,16 @@ func (s *Spiller) SaveEarly() {
 	t.peakState = max(t.peakState, state)
 	due := disk.SnapshotDue(min(t.logged, logBytes) + t.peakState - state)
 	// The log stays long if the last snapshot failed, or began before a restarted node had applied it.
-	again := disk.SnapshotDue(logBytes/2) && s.host.Age() >= t.retryAt
-	if !due && !again || !saver.StartEarly() {
+	again := disk.SnapshotDue(logBytes/2) && w.host.Age() >= t.retryAt
+	if !due && !again || !w.options.StartEarly() {
 		return
 	}
-	t.saving = saver.Running()
+	t.saving = w.options.Saving()
 	t.logged = 0
 	t.peakState = state
 	if due {
 		t.backoff = 0
 	}
 	t.backoff = min(2*t.backoff+time.Second, time.Minute)
-	t.retryAt = s.host.Age() + t.backoff
+	t.retryAt = w.host.Age() + t.backoff
 }
