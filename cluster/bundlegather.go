@@ -168,7 +168,11 @@ func (s *bundledShard) fetchAll(ctx context.Context, g *gatherPass, names []bund
 // it counts as damaged here too, and the pass goes on. The majority may need this replica, even to
 // drop the damaged entries.
 func (s *bundledShard) fetchOne(ctx context.Context, g *gatherPass, f fetcher, name bundles.Name) error {
-	if err := s.node.roomToFetch(); err != nil {
+	// A transfer may use a part of the reserve, because the leader may have filled its own disk up to it.
+	if s.node.options.Bundles.Scarce() {
+		return errNoRoom
+	}
+	if err := s.node.diskReady(); err != nil {
 		return err
 	}
 	err := f.from(ctx, g.leader, name)

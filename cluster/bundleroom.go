@@ -21,16 +21,6 @@ func (n *Node) diskReady() error {
 	return n.options.Bundles.Store.WriteError()
 }
 
-// roomToFetch returns an error if further bundles would endanger the log, which all shards need. A
-// transfer may use a part of the reserve, because the leader may have filled its own disk up to the
-// reserve.
-func (n *Node) roomToFetch() error {
-	if n.options.Bundles.Scarce() {
-		return errNoRoom
-	}
-	return n.diskReady()
-}
-
 // Crowd returns the highest number of shards on any node that has a replica of the given shard. The
 // result is at least 1.
 func (v *View) Crowd(shard *ShardView) int {

@@ -81,7 +81,7 @@ func (s *Server) adopt(ctx context.Context, fsys aof.FS, parts executor.Options)
 	if err != nil {
 		return fmt.Errorf("adopt %s: %w", dir, err)
 	}
-	collector.Run(collector.Pages) // so that the state is never in memory twice
+	collector.Release() // so that the state is never in memory twice
 	s.logger.Info("created a new cluster from this node and the single server's data", "cluster", identity.ClusterID)
 	return nil
 }

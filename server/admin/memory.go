@@ -58,7 +58,7 @@ func memoryAllocator(c *command.Ctx) {
 }
 
 func memoryPurge(c *command.Ctx) {
-	collector.Run(collector.Pages)
+	collector.Release()
 	c.W.OK()
 }
 

@@ -55,9 +55,7 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 	if b.admitEntries(cost) {
 		return false
 	}
-	if b.tasks.waitUntil(c, b.clock.uptime+spill.Poll) {
-		b.sooner()
-	}
+	b.tasks.waitUntil(c, b.clock.uptime+spill.Poll)
 	return true
 }
 
@@ -72,7 +70,6 @@ func (b *backPressure) awaitsMemory(c *call) bool {
 		return false
 	}
 	b.tasks.waitUntil(c, b.clock.uptime+spill.Poll)
-	b.sooner()
 	return true
 }
 
@@ -178,9 +175,7 @@ func (b *backPressure) awaitsSnapshot(c *call, cost int) bool {
 	if !fills && (!adds || !b.memory.Brakes() || b.memory.MayAdd(c.s.ID, cost, b.clock.uptime)) {
 		return false
 	}
-	if b.tasks.waitUntil(c, b.clock.uptime+snapshotPoll) {
-		b.sooner()
-	}
+	b.tasks.waitUntil(c, b.clock.uptime+snapshotPoll)
 	return true
 }
 
@@ -191,8 +186,8 @@ func (b *backPressure) awaitsPayment(c *call, cost int) bool {
 		return false
 	}
 	admitted := b.space.Payment.Admit(cost)
-	if !admitted && b.tasks.waitUntil(c, b.clock.uptime+snapshotPoll) {
-		b.sooner()
+	if !admitted {
+		b.tasks.waitUntil(c, b.clock.uptime+snapshotPoll)
 	}
 	return !admitted
 }

@@ -191,7 +191,6 @@ func (d *diskReads) mustWait(c *call) bool {
 		for _, key := range keys {
 			if d.overtakesWithheld(c.shard, s.DB, key, spec) {
 				d.tasks.waitUntil(c, d.clock.uptime+spill.Poll)
-				d.sooner()
 				return true
 			}
 			l := d.loadingDue(c.shard, s.DB, key)

@@ -1,11 +1,11 @@
 package executor
 
 import (
-	"runtime/metrics"
 	"slices"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
@@ -106,11 +106,7 @@ func (l loadingHost) Shutdown(bool) error { return l.h.Shutdown(false) }
 
 // UsedMemory returns the size of the heap, because the state that is being read has not been
 // counted yet.
-func (l loadingHost) UsedMemory() int64 {
-	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	metrics.Read(heap)
-	return int64(heap[0].Value.Uint64())
-}
+func (l loadingHost) UsedMemory() int64 { return collector.ReadHeap().All }
 
 // MostMemory returns maxmemory. After loading there may be a lower limit, which leaves room for
 // memory other than keys and values.

@@ -76,7 +76,7 @@ func (s *growingState) freeOld() bool {
 	s.replica.ex.logger.Info("two states of the shard do not fit into memory: it serves no reads here until the new one is loaded",
 		"shard", s.replica.sh.At+1)
 	_ = s.replica.Restore(nil) // only a load can fail
-	collector.Run(collector.Garbage)
+	collector.Collect()
 	return true
 }
 

@@ -109,7 +109,6 @@ func boundDump(_ *Executor, c *call) error {
 // awaitResults parks a command that got errAwaitsResults.
 func (b *backPressure) awaitResults(c *call) Outcome {
 	b.tasks.waitUntil(c, b.clock.uptime+stalledFor)
-	b.sooner()
 	return Again
 }
 
@@ -168,18 +167,13 @@ func (r *runningScript) joinReply() {
 		more = rest.Append(&piece, room.MinAskedBytes)
 		pieces = append(pieces, piece.Buf)
 		size += int64(piece.Len())
-		if !r.roomForReply(size) {
+		if r.ex.memory.Ask(room.Copies, size) != room.Granted {
+			r.run.Stop(errScriptReply)
 			return
 		}
 	}
 	w.Buf = slices.Concat(pieces...)
-	r.roomForReply(size) // the pieces are garbage now
-}
-
-func (r *runningScript) roomForReply(size int64) bool {
-	fits := r.ex.memory.Ask(room.Copies, size) == room.Granted
-	if !fits {
+	if r.ex.memory.Ask(room.Copies, size) != room.Granted { // the pieces are garbage now
 		r.run.Stop(errScriptReply)
 	}
-	return fits
 }

@@ -119,8 +119,6 @@ func (p *standalonePort) awaitsRoom(c *call, err error) bool {
 	if !c.s.Standalone || err != shard.ErrOverloaded && err != errForwardFull {
 		return false
 	}
-	if p.tasks.waitUntil(c, p.ticks.clock.uptime+overloadPoll) {
-		p.tasks.sooner()
-	}
+	p.tasks.waitUntil(c, p.ticks.clock.uptime+overloadPoll)
 	return true
 }

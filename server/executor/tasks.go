@@ -182,21 +182,17 @@ func (ts *tasks) prepare(c *call, work func() prepared) {
 }
 
 // waitUntil parks a command until the next resumeAll, which runs at the uptime `until` at the
-// latest. It reports whether that is the earliest deadline.
-func (ts *tasks) waitUntil(c *call, until time.Duration) (earliest bool) {
-	earliest = len(ts.waiting) == 0 || until < ts.until
-	if earliest {
+// latest.
+func (ts *tasks) waitUntil(c *call, until time.Duration) {
+	if len(ts.waiting) == 0 || until < ts.until {
 		ts.until = until
+		ts.sooner()
 	}
 	ts.park(c.s, c.spec, session.TaskWaits)
-	return earliest
 }
 
 // waitForTick parks a command for the time between two regular ticks at most.
-func (ts *tasks) waitForTick(c *call) {
-	ts.waitUntil(c, ts.clock.uptime+tickEvery)
-	ts.sooner()
-}
+func (ts *tasks) waitForTick(c *call) { ts.waitUntil(c, ts.clock.uptime+tickEvery) }
 
 // resume makes the connection of t offer its command to the gate again.
 func (ts *tasks) resume(t *task) {

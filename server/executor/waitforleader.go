@@ -48,9 +48,7 @@ func (h *leaderWait) park(c *call, across bool, err error) bool {
 	if h.clock.uptime >= until {
 		return false
 	}
-	if h.tasks.waitUntil(c, until) {
-		h.tasks.sooner()
-	}
+	h.tasks.waitUntil(c, until)
 	return true
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/script/lua"
 )
 
@@ -243,7 +244,7 @@ func TestMemoryFollowsTheProcess(t *testing.T) {
 			t.Fatal(err)
 		}
 		var w resp.Writer
-		e.Run(s, &Run{Replies: &resp.Writer{}, MaxBytes: 4 << 20, MaxHeapBytes: int64(heapBytes()) + 32<<20}, &w)
+		e.Run(s, &Run{Replies: &resp.Writer{}, MaxBytes: 4 << 20, MaxHeapBytes: collector.ReadHeap().All + 32<<20}, &w)
 		if !strings.Contains(string(w.Buf), want) {
 			t.Errorf("%s: %.100s", text, w.Buf)
 		}

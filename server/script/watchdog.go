@@ -144,7 +144,7 @@ func (d *watchdog) tick() {
 
 // look measures a script that takes its time.
 func (d *watchdog) look() {
-	size := heapBytes()
+	size := uint64(collector.ReadHeap().All)
 	now := d.clock()
 	if d.looked.IsZero() {
 		d.base = size
@@ -160,9 +160,6 @@ func (d *watchdog) look() {
 		d.ask.Store(true)
 	}
 }
-
-// heapBytes returns the size of the heap, garbage included.
-func heapBytes() uint64 { return uint64(collector.ReadHeap().All) }
 
 // minLoadBytes is what the code of a library may take however full the process is.
 const minLoadBytes = 16 << 20
@@ -183,7 +180,7 @@ const errNoMemory resp.Error = "ERR Script killed: it took more than three quart
 // the server would count it as live, and refuse writes.
 func freeAfter(reason error) {
 	if errors.Is(reason, errNoMemory) {
-		collector.Run(collector.Pages)
+		collector.Release()
 	}
 }
 
@@ -224,9 +221,9 @@ func (d *watchdog) checkHeap(more uint64) {
 	if limit == 0 {
 		return
 	}
-	fits := func() bool { return heapBytes()+more <= limit }
+	fits := func() bool { return uint64(collector.ReadHeap().All)+more <= limit }
 	// The runtime's own memory and its partly used spans are no part of the heap's size.
-	if !fits() && !collector.Retry(collector.Garbage, fits) || d.fits != nil && !d.fits(int64(more)) {
+	if !fits() && !collector.Retry(collector.Collect, fits) || d.fits != nil && !d.fits(int64(more)) {
 		d.endLocked(errNoMemory)
 	}
 }

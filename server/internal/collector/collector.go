@@ -10,28 +10,15 @@ import (
 	"time"
 )
 
-// Depth says how much a collection frees.
-type Depth uint8
+// Collect frees the garbage.
+func Collect() { runtime.GC() }
 
-const (
-	// Garbage becomes free pages of the process.
-	Garbage Depth = iota
-	// Pages go back to the system too.
-	Pages
-)
+// Release is Collect, and then returns the free pages to the system.
+func Release() { debug.FreeOSMemory() }
 
-// Run forces a collection.
-func Run(d Depth) {
-	if d == Pages {
-		debug.FreeOSMemory()
-		return
-	}
-	runtime.GC()
-}
-
-// Retry collects for a request that did not fit, and measures again.
-func Retry(d Depth, fits func() bool) bool {
-	Run(d)
+// Retry calls Collect or Release for a request that did not fit, and measures again.
+func Retry(collect func(), fits func() bool) bool {
+	collect()
 	return fits()
 }
 
@@ -40,14 +27,14 @@ type Throttle struct {
 	notBeforeNS atomic.Int64 // Unix time
 }
 
-// Retry is the function Retry for Garbage. After a failure it reports false for four times as long
+// Retry is the function Retry with Collect. After a failure it reports false for four times as long
 // as that collection took.
 func (t *Throttle) Retry(fits func() bool) bool {
 	begun := time.Now()
 	if begun.UnixNano() < t.notBeforeNS.Load() {
 		return false
 	}
-	if Retry(Garbage, fits) {
+	if Retry(Collect, fits) {
 		return true
 	}
 	t.notBeforeNS.Store(begun.Add(5 * time.Since(begun)).UnixNano())
@@ -69,7 +56,7 @@ func Await() {
 		return
 	}
 	if p := ReadProcess(); p.Resident > p.Limit && ReadHeap().worthWaiting(p.Limit) {
-		Run(Garbage)
+		Collect()
 		return
 	}
 	limitCheckedMS.Store(nowMS)

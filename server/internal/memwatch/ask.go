@@ -7,13 +7,6 @@ import (
 	"github.com/streamd/streamd/server/internal/room"
 )
 
-// results tracks the large results that commands compute. A result is reserved only while it is
-// built. Afterwards it is a value, a reply or garbage, and the next Ask measures it.
-type results struct {
-	building    atomic.Int64 // reserved bytes
-	collections collector.Throttle
-}
-
 // Ask answers whether work may take size more bytes now. Before it refuses, it collects the garbage
 // that may be in the way. Requests and Committed need no lock.
 func (w *Watch) Ask(work room.Work, size int64) room.Answer {
@@ -51,7 +44,7 @@ func (w *Watch) askAtBrink(size int64) room.Answer {
 		collector.ReadProcess()
 	}
 	fits := func() bool { return collector.ReadProcess().Resident+size <= backTo }
-	if collector.LastResident.Load()+size <= above || w.options.SharedHeap || collector.Retry(collector.Pages, fits) {
+	if collector.LastResident.Load()+size <= above || w.options.SharedHeap || collector.Retry(collector.Release, fits) {
 		return room.Granted
 	}
 	return room.Refused
@@ -62,7 +55,7 @@ func (w *Watch) askForResult(size int64) room.Answer {
 	if w.options.SharedHeap {
 		return room.Granted
 	}
-	r, limit := &w.results, w.options.Limit()
+	r, limit := &w.reservations, w.options.Limit()
 	fits := func() bool {
 		return room.ResultFits(limit, collector.ReadProcess().InUse+r.building.Load()+growingBytes.Load(), size)
 	}
@@ -70,21 +63,16 @@ func (w *Watch) askForResult(size int64) room.Answer {
 	case possible && fits():
 	case r.building.Load() > 0:
 		return room.Wait
-	case !possible || !r.collections.Retry(fits):
+	case !possible || !r.forResults.Retry(fits):
 		return room.Refused
 	}
-	w.returnFreePages(size)
-	return room.Granted
-}
-
-// returnFreePages returns memory to the system if size bytes do not fit beside the free pages, which
-// may be too scattered for them. The runtime skips that while it is busy collecting.
-func (w *Watch) returnFreePages(size int64) {
+	// Free pages may be too scattered for the result. The runtime returns none while it collects.
 	p := collector.ReadProcess()
-	resident := p.Resident + w.results.building.Load() + growingBytes.Load()
-	if resident+size > p.Limit && size >= minScatteredBytes && !room.ResultFits(w.options.Limit(), resident, size) {
-		collector.Run(collector.Pages)
+	resident := p.Resident + r.building.Load() + growingBytes.Load()
+	if resident+size > p.Limit && size >= minScatteredBytes && !room.ResultFits(limit, resident, size) {
+		collector.Release()
 	}
+	return room.Granted
 }
 
 // minScatteredBytes is the size from which an allocation may find no free pages in a row.
@@ -92,10 +80,10 @@ const minScatteredBytes = 4 << 20
 
 // Build reserves bytes that Ask has granted, for a result that is built while other commands run.
 func (w *Watch) Build(size int64) (release func()) {
-	w.results.building.Add(size)
+	w.reservations.building.Add(size)
 	w.reservations.bytes.Add(size)
 	return func() {
-		w.results.building.Add(-size)
+		w.reservations.building.Add(-size)
 		w.reservations.bytes.Add(-size)
 	}
 }
@@ -107,8 +95,15 @@ var growingBytes atomic.Int64
 // askForBuffer is Reserve for a buffer that the caller makes next, and then reports with Made. It
 // also measures the process, because requests can fill it between two ticks.
 func (w *Watch) askForBuffer(size int) room.Answer {
-	if !w.Reserve(size) && !w.reserveAfterCollection(size) {
-		return room.Refused
+	if r := &w.reservations; !w.Reserve(size) {
+		fitsBeside := func(live int64) bool {
+			return room.Process{Limit: w.options.Limit(), Live: live}.Budget(0).TemporaryBytes > int64(size)
+		}
+		possible := !w.options.SharedHeap && fitsBeside(r.dataBytes.Load()+r.bytes.Load())
+		if !possible || !r.forRequests.Retry(func() bool { return fitsBeside(collector.ReadHeap().Live + growingBytes.Load()) }) {
+			return room.Refused
+		}
+		r.bytes.Add(int64(size))
 	}
 	growingBytes.Add(int64(size))
 	fits := func() bool {
@@ -116,9 +111,9 @@ func (w *Watch) askForBuffer(size int) room.Answer {
 		// collector's own limit is no reason to collect.
 		p := collector.ReadProcess()
 		brink, _ := room.Brink(w.options.Limit())
-		return w.options.SharedHeap || p.Resident+w.results.building.Load()+growingBytes.Load() <= max(brink, p.Limit)
+		return w.options.SharedHeap || p.Resident+w.reservations.building.Load()+growingBytes.Load() <= max(brink, p.Limit)
 	}
-	if fits() || collector.Retry(collector.Pages, fits) { // the buffers of earlier requests may be in the way
+	if fits() || collector.Retry(collector.Release, fits) { // the buffers of earlier requests may be in the way
 		return room.Granted
 	}
 	Made(size)

@@ -36,17 +36,6 @@ func (p *processMemory) lowered(b room.Budget, m *machine.Machine) room.Budget {
 	return b
 }
 
-// refusal returns the error for an addition to m. The followers of other shards cause none.
-func (p *processMemory) refusal(m *machine.Machine, used int64) error {
-	switch {
-	case p.budget.Stage(used) >= room.Full:
-		return ErrProcessFull
-	case p.lowered(p.budget, m).Stage(used) >= room.Full:
-		return ErrMajorityFull
-	}
-	return nil
-}
-
 // OwnBudget is Budget without regard to other nodes.
 func (w *Watch) OwnBudget() room.Budget {
 	b := w.process.budget

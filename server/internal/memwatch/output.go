@@ -60,7 +60,7 @@ func (w *Watch) WatchReaders(r Readers) {
 
 // ReadersDropped returns the memory of disconnected readers to the budget at once.
 func (w *Watch) ReadersDropped() {
-	collector.Run(collector.Garbage)
+	collector.Collect()
 	w.watchProcess(w.Used(), collector.ReadHeap())
 }
 

@@ -17,18 +17,23 @@ type heapWatch struct {
 	released   int64         // bytes of clients' buffers that were freed since gaveBack
 	stays      atomic.Int64  // bytes that were live just after memory was last returned
 	before     int64         // bytes on the heap at the last check
+	aim        int64         // see AimAt
 	last       memorySum
 }
 
 // Released counts bytes of client buffers that are no longer needed.
 func (w *Watch) Released(bytes int) { w.heap.released += int64(bytes) }
 
+// AimAt makes Tick keep the heap near a size, as it does for maxmemory; 0: no size. Blocks that
+// pass through the cache produce much garbage, which is cheap to collect.
+func (w *Watch) AimAt(heapBytes int64) { w.heap.aim = heapBytes }
+
 // Tick measures the heap, and runs the garbage collector once the heap has grown beyond maxmemory
 // by an eighth. Go by itself would wait until the heap is twice as large as after the last run.
 // used is the result of Used, and age is the server's uptime.
 func (w *Watch) Tick(used int64, age time.Duration) {
 	limit := w.settings.MaxMemory()
-	if aim := w.bundles.heap; limit == 0 || aim > 0 && aim < limit {
+	if aim := w.heap.aim; limit == 0 || aim > 0 && aim < limit {
 		limit = aim
 	}
 	if w.options.SharedHeap {
@@ -43,18 +48,15 @@ func (w *Watch) Tick(used int64, age time.Duration) {
 	w.watchProcess(used, h)
 	w.giveBack(used, h, age)
 	if measure || limit > 0 && h.More() > minGarbage && h.More() > h.Live/8 && h.All-limit > limit/8 {
-		w.collect(collector.Garbage)
+		w.collect(collector.Collect)
 	}
 }
 
 // collect runs a collection on a goroutine of its own.
-func (w *Watch) collect(d collector.Depth) {
+func (w *Watch) collect(run func()) {
 	w.heap.collecting.Store(true)
 	go func() {
-		collector.Run(d)
-		if d == collector.Pages {
-			w.heap.stays.Store(collector.ReadHeap().Live) // includes buffers and the log's cache
-		}
+		run()
 		w.heap.collecting.Store(false)
 	}()
 }
@@ -80,5 +82,8 @@ func (w *Watch) giveBack(used int64, h collector.Heap, age time.Duration) {
 	}
 	w.heap.gaveBack, w.heap.released = age, 0
 	w.reservations.refused.Store(false)
-	w.collect(collector.Pages)
+	w.collect(func() {
+		collector.Release()
+		w.heap.stays.Store(collector.ReadHeap().Live) // includes buffers and the log's cache
+	})
 }

@@ -42,22 +42,6 @@ func (w *Watch) Remeasures() bool {
 		return false
 	}
 	r.running = true
-	w.collect(collector.Garbage)
-	return true
-}
-
-// reserveAfterCollection is Reserve by a fresh measurement. Any goroutine may call it.
-func (w *Watch) reserveAfterCollection(size int) bool {
-	r := &w.reservations
-	fits := func(live int64) bool {
-		return room.Process{Limit: w.options.Limit(), Live: live}.Budget(0).TemporaryBytes > int64(size)
-	}
-	if w.options.SharedHeap || !fits(r.dataBytes.Load()+r.bytes.Load()) {
-		return false
-	}
-	if !r.collections.Retry(func() bool { return fits(collector.ReadHeap().Live + growingBytes.Load()) }) {
-		return false
-	}
-	r.bytes.Add(int64(size))
+	w.collect(collector.Collect)
 	return true
 }

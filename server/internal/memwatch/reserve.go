@@ -13,7 +13,11 @@ type reservations struct {
 	refused  atomic.Bool  // a reservation was refused since memory was last given back
 
 	dataBytes   atomic.Int64 // keys and values when maxBytes was set
-	collections collector.Throttle
+	forRequests collector.Throttle
+
+	// A result is reserved only while it is built. Afterwards the next Ask measures what is left of it.
+	building   atomic.Int64
+	forResults collector.Throttle
 }
 
 // Reserve reports whether the process has memory for size more bytes. If so, they count as used

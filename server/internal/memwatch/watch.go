@@ -40,9 +40,8 @@ type Watch struct {
 	process       processMemory
 	reservations  reservations
 	output        outputMemory
-	results       results
 	remeasurement remeasurement
-	bundles       bundleMemory
+	bundleBytes   int64
 	backPressure  backPressure
 	alsoRefuses   func(*machine.Machine) error  // see AlsoRefuse
 	unasked       [room.Registrations + 1]int64 // by class: bytes since askForPiece last measured
@@ -78,7 +77,7 @@ func (s *memorySum) farBelow(m *machine.Machine, db int, own, limit int64) bool 
 // Used returns the bytes in use, for maxmemory and INFO. It adds the estimates of the
 // machines, so that deleted data counts as free at once, as in Redis. Buffers of connections do not
 // count here, but as reservations.
-func (w *Watch) Used() int64 { return restBytes + w.host.StateBytes() + w.bundles.bytes }
+func (w *Watch) Used() int64 { return restBytes + w.host.StateBytes() + w.bundleBytes }
 
 // MemoryRefuses returns the error for commands that add to keys and values (command.DenyOOM), nil if
 // there is memory. Such commands are refused if keys and values use more than maxmemory, or if the
@@ -94,11 +93,17 @@ func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
 	}
 	used := w.Used()
 	*last = memorySum{m, db, used - own, sumEvery}
-	switch {
+	switch p := &w.process; {
 	case limit > 0 && used > limit:
 		return resp.ErrOOM
-	case process > 0 && used > process && !w.readersMakeRoom():
-		return w.process.refusal(m, used)
+	case process == 0 || used <= process || w.readersMakeRoom():
+	case p.budget.Stage(used) >= room.Full:
+		return ErrProcessFull
+	case p.lowered(p.budget, m).Stage(used) >= room.Full: // the followers of other shards cause no refusal
+		return ErrMajorityFull
 	}
 	return nil
 }
+
+// CountBundles makes Used include so many bytes of cached and unwritten bundles.
+func (w *Watch) CountBundles(bytes int64) { w.bundleBytes = bytes }

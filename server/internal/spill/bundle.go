@@ -89,7 +89,7 @@ func (s *Spiller) fullest() (fullest *shard.Shard) {
 		}
 		entries, _ := sh.Machine.EntryBytes()
 		entries += s.delayedBytes(sh)
-		if entries <= limit || !sh.MayBundle() || !s.disk.TakesBundles(sh) {
+		if entries <= limit || !sh.MayBundle() || !s.options.Disk.TakesBundles(sh) {
 			continue
 		}
 		p.pressedUntil = uptime + pressedFor

@@ -15,7 +15,7 @@ type releasedDisk interface {
 }
 
 // ReserveSpent reports whether the stage is at least room.Overfull.
-func (s *Spiller) ReserveSpent() bool { return s.disk.Stage() >= room.Overfull }
+func (s *Spiller) ReserveSpent() bool { return s.options.Disk.Stage() >= room.Overfull }
 
 // ExcessFinished returns how many bytes of finished entries should go, on a node with bundles or on
 // one without.

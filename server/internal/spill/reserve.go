@@ -21,14 +21,14 @@ func (s *Spiller) Arrived(bytes int64) { s.unseen += bytes }
 
 // TakesArrivals reports whether the disks of a shard have room for more such entries.
 func (s *Spiller) TakesArrivals(sh *shard.Shard) bool {
-	takes := s.disk.Own().TakesArrivals(s.unseen) && s.disk.TakesBundles(sh)
+	takes := s.options.Disk.Own().TakesArrivals(s.unseen) && s.options.Disk.TakesBundles(sh)
 	s.starved = s.starved || !takes
 	return takes
 }
 
 // roomToMerge reports whether a merge leaves room for the snapshot that frees its old files.
 func (s *Spiller) roomToMerge() bool {
-	disk := s.disk.Own()
+	disk := s.options.Disk.Own()
 	disk.Free -= s.unseen
 	return disk.Stage() < room.Overfull
 }
@@ -43,7 +43,7 @@ func (s *Spiller) snapshotBytes() (n int64) {
 // SnapshotCannotFit reports whether the entries of a single server's streams alone exceed the free
 // space. They take about as much in a snapshot as in memory, unlike small keys.
 func (s *Spiller) SnapshotCannotFit() bool {
-	disk := s.disk.Own()
+	disk := s.options.Disk.Own()
 	if !disk.Lenient || !disk.Below(disk.Snapshot) {
 		return false
 	}

@@ -180,7 +180,7 @@ func (u *run) current() (names []bundles.Name, same bool) {
 func (s *Spiller) stepRewrites() {
 	r := &s.rewrites
 	// Rewrites may use a part of the reserve, because they free more than they write.
-	for len(r.queue) > 0 && !s.disk.Scarce() && s.writerHasRoom(true) {
+	for len(r.queue) > 0 && !s.options.Disk.Scarce() && s.writerHasRoom(true) {
 		if wait := r.next - s.host.Age(); wait > 0 && !s.rules.eager {
 			s.reschedule(wait)
 			return

@@ -41,7 +41,7 @@ func (s *Spiller) scanIsDue() bool {
 		return false
 	case v.urgent, since >= s.rules.scanEvery && v.ops != s.countOps():
 		return true
-	case s.disk.NearReserve() || s.sweeps.saving:
+	case s.options.Disk.NearReserve() || s.sweeps.saving:
 		return since >= sweepEvery
 	}
 	return since >= usualRules.scanEvery

@@ -84,7 +84,7 @@ func (s *Spiller) stepScrub() {
 		c.done, c.err = true, errors.New("the shard has another leader now")
 	case sh.Level < machine.PurgeLevel:
 		c.done, c.err = true, fmt.Errorf("the shard is below feature level %d", machine.PurgeLevel)
-	case sh.MayRewrite() && s.writerHasRoom(true) && s.disk.Stage() < room.Overfull:
+	case sh.MayRewrite() && s.writerHasRoom(true) && s.options.Disk.Stage() < room.Overfull:
 		c.ranAt = s.host.Age()
 		for n := 0; n < scrubbedAtOnce && !c.done; n++ {
 			if len(c.keys) == 0 {

@@ -60,7 +60,6 @@ type Options struct {
 type Spiller struct {
 	releasedDisk
 	host    Host
-	disk    Disk
 	options Options
 	store   *bundles.Store
 	rules   *rules
@@ -93,7 +92,7 @@ const (
 
 // New returns a Spiller, which knows its settings after the first Review.
 func New(host Host, o Options) *Spiller {
-	return &Spiller{releasedDisk: o.Disk, host: host, disk: o.Disk, options: o, store: o.Store, rules: &usualRules, next: never}
+	return &Spiller{releasedDisk: o.Disk, host: host, options: o, store: o.Store, rules: &usualRules, next: never}
 }
 
 // Active reports whether commands have to call Admit.
@@ -126,7 +125,7 @@ func (s *Spiller) Review() {
 	s.active = some || st.StreamMemory() != 0 || s.rules.eager || s.scan.walks != nil || s.scrub != nil
 	s.bundled = some
 	s.unseen = s.store.PendingBytes()
-	s.disk.Check(some, s.sweeps.reclaimable)
+	s.options.Disk.Check(some, s.sweeps.reclaimable)
 	if !s.active && !was {
 		return
 	}
@@ -229,7 +228,7 @@ func (s *Spiller) Status() session.DiskStatus {
 		StreamMemory: s.budget.memory, EntryBytes: entries, CachedBytes: n.CachedBytes, PendingBytes: n.PendingBytes,
 		RefusedMS: s.budget.refusedMS, LackedRoomMS: s.lackedRoomMS(),
 	}
-	s.disk.Status(&st)
+	s.options.Disk.Status(&st)
 	return st
 }
 

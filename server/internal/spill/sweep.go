@@ -103,7 +103,7 @@ func (s *Spiller) sweep(mark bundles.Mark, names []bundles.Name, uptime time.Dur
 	imaged := s.images.among(unused)
 	if len(imaged) > 0 && uptime >= s.sweeps.collectAt {
 		s.sweeps.collectAt = uptime + collectEvery
-		collector.Run(collector.Garbage) // an idle server would keep its old images for minutes
+		collector.Collect() // an idle server would keep its old images for minutes
 		imaged = s.images.among(unused)
 	}
 	if _, err := s.store.Sweep(mark, func(name bundles.Name) bool { return !unused[name] || imaged[name] }); err != nil {
@@ -133,7 +133,7 @@ func (s *Spiller) reclaim(unused map[bundles.Name]int64) {
 	}
 	writes := s.host.StateBytes()
 	frees := files + log.Size + max(s.snapshotBytes()-writes, 0)
-	worth := files > 0 && (frees > writes || s.disk.NearReserve())
+	worth := files > 0 && (frees > writes || s.options.Disk.NearReserve())
 	if !worth || !log.Enabled || saver.Running() != nil || s.host.Age() < w.saveAt {
 		return
 	}
