@@ -29,15 +29,15 @@
 // # Parts
 //
 // Each part keeps its own state, and sees the executor only through a small interface. Some parts
-// are packages: follow, migrate, saving, spill, memwatch, handback and rdbsync. The parts that
-// handle waiting commands are types of this package:
+// are packages: follow, migrate, saving, spill, memwatch, diskwatch, handback and rdbsync. The
+// parts that handle waiting commands are types of this package:
 //
 //	tasks              runs slow work for a command
 //	parking, sieves    keep the blocking reads, and the index of their filters
 //	timedWork, expiry  make the changes that fall due in streams; delete expired keys and fields
 //	diskReads          loads the blocks of bundles that a command or other work needs
 //	backPressure       delays or refuses writes that outrun memory, the disk or a snapshot
-//	backstops          refuse the state of connections that the process has no memory for
+//	listBacklog        lets the workers of lists drain a full process
 //	shedding           deletes finished entries and history early when room is short
 //	diskShedding       the part of shedding that pays for additions on a crowded disk
 //	splits, slotRules  split shards; enforce the slot rules and find stray keys

@@ -2,7 +2,7 @@
 //
 // Measurements give a Stage and a budget: Process and Budget for the memory, Disk for the disk. The
 // table in work.go says what each class of Work may do in each stage. Package memwatch measures the
-// memory and keeps the reservations; package spill measures the disk.
+// memory and keeps the reservations; package diskwatch measures the disk.
 package room
 
 // Stage says how full the memory or the disk is. Each stage includes the effects of those before.
