@@ -92,9 +92,9 @@ func (c *conn) mustRead() bool {
 }
 
 // mayWait reports whether the client has sent so little input that the input can wait until the
-// client has read its replies.
+// client has read its replies. A starved client may be stuck in a write, so its input cannot wait.
 func (c *conn) mayWait() bool {
-	return int64(len(c.in)-c.start) < min(aheadBytes, c.l.settings.QueryBufferLimit()/2)
+	return !c.starved && int64(len(c.in)-c.start) < min(aheadBytes, c.l.settings.QueryBufferLimit()/2)
 }
 
 // counted returns the output size that counts against client-output-buffer-limit. It leaves out the

@@ -34,11 +34,12 @@ type conn struct {
 	start      int
 	growing    bool                   // a goroutine makes in larger,
 	grown      atomic.Pointer[[]byte] // and leaves it here
+	starved    bool                   // in may not grow, so nothing is read until input is consumed or skipped
 	skipping   bool                   // the request under way is passed over: the process has no memory for it, or
 	tooLarge   bool                   // it is too large for the log
 	staging    bool                   // the arguments of the request under way are written to the log: in must not change
 	lastInput  int32                  // bytes that in held when it was given back, at most widestBuffer
-	largeBytes int                    // what the executor counts for in, see Executor.HasRoom
+	largeBytes int                    // what the executor counts for in, see countLarge
 	came       time.Time              // since when the newest of it may have waited
 	parser     resp.Parser
 	forwarder  *forwarder // its commands at other nodes; nil: it never had any
@@ -70,9 +71,10 @@ type conn struct {
 	readable    bool   // the poller said so
 	queued      bool   // in ready or pending
 	eof         bool
+	ending      bool // the client sends no more, but was starved before all its input was read
 	backlog     bool // has more input than a round carries out: none is read
 	wantOut     bool // the socket is full
-	deaf        bool // takes no input: the server has it wait, and much has come
+	deaf        bool // takes no input: the server has it wait, and much has come or it is starved
 	unread      bool // a reply goes on: until it is made to its end, only what exceeds aheadBytes is carried out
 	held        bool // in Loop.held
 	unsolicited bool // what waits to be sent are messages, and no reply
@@ -176,13 +178,13 @@ func (c *conn) fill() {
 	if !c.readable || c.eof || c.closing || c.closed || c.backlog || c.growing || c.staging {
 		return
 	}
-	if c.in == nil {
-		c.in = c.l.bufferFor(int(c.lastInput))
+	if c.in == nil && (c.lastInput <= readBytes || c.skipping || !c.grow(int(c.lastInput))) {
+		c.in = c.l.buffer()
 	}
 	if !c.makeRoom() {
 		return
 	}
-	c.readable = false
+	c.readable, c.starved = false, false
 	if !c.refusal.since.IsZero() {
 		c.refusal.heard(c, len(c.in) == 0)
 	}
@@ -207,7 +209,7 @@ func (c *conn) fill() {
 // makeRoom leaves at least half a buffer of room after what is unconsumed. A large request, or many that wait, grow the
 // buffer as their bytes arrive, by doubling; a length that was only announced allocates nothing. Many bytes move only when as
 // many were consumed, so the work grows with the input and not with its square. It reports whether the room is there: much
-// takes a while.
+// takes a while, and a starved connection gets none.
 func (c *conn) makeRoom() bool {
 	if left := len(c.in) - c.start; c.start >= left || left < readBytes {
 		c.in = c.in[:copy(c.in, c.in[c.start:])]
@@ -216,24 +218,11 @@ func (c *conn) makeRoom() bool {
 	if cap(c.in)-len(c.in) >= readBytes/2 {
 		return true
 	}
-	if cap(c.in) >= growAside {
-		if c.growLater() {
-			return false
-		}
-		c.skipping = true
-		_, _ = c.skip() // whoever takes the next request asks again
-		return c.start > 0 && c.makeRoom()
-	}
-	var grown []byte
 	if cap(c.in) < readBytes {
-		grown = c.l.buffer()
-	} else {
-		grown = c.largerBuffer()
+		return c.grow(readBytes)
 	}
-	grown = append(grown, c.in[c.start:]...)
-	c.l.release(c.in)
-	c.in, c.start = grown, 0
-	return true
+	c.starved = c.exceedsLog() || !c.grow(c.roomFor())
+	return !c.starved && !c.growing
 }
 
 // execute carries out the requests received, under the lock.
@@ -244,7 +233,7 @@ func (c *conn) execute() {
 	if c.newcomer != nil && !c.s.CloseAfter {
 		c.takeGreeting()
 	}
-	if c.eof && !c.s.CloseAfter && !c.s.Task.Prepares() && !c.waitsBriefly() && (c.parked && !c.forwarder.busy() || c.forwarder.blocks()) {
+	if (c.eof || c.ending) && !c.s.CloseAfter && !c.s.Task.Prepares() && !c.waitsBriefly() && (c.parked && !c.forwarder.busy() || c.forwarder.blocks()) {
 		c.abandon()
 		return
 	}
@@ -324,7 +313,7 @@ func (c *conn) one() (cost int, more bool) {
 		return 0, false
 	}
 	if n == 0 {
-		return 0, false
+		return 0, c.start < len(c.in) && c.refuseUnfinished()
 	}
 	if len(args) == 0 {
 		c.start += n
@@ -412,6 +401,9 @@ func (c *conn) afterExecute() {
 		c.l.node.Stats.QueryLimitClosed++
 		c.Close("query buffer limit reached (client-query-buffer-limit)", true)
 	}
+	if c.parked && c.s.Blocks() && !c.mayKeepInput() {
+		c.dropInput()
+	}
 	switch rest := c.in[c.start:]; {
 	case len(rest) == 0:
 		c.lastInput = int32(min(len(c.in), widestBuffer))
@@ -430,9 +422,12 @@ func (c *conn) afterExecute() {
 	c.countLarge()
 	c.queryLen, c.queryFree = len(c.in)-c.start, cap(c.in)-len(c.in)
 	c.forwarder.hear() // it may have sent so much meanwhile that its replies are read on
+	if c.starved {
+		c.starved = c.parked || c.unread
+		c.noteSlow()
+	}
 	// A client that waits for data is read on: behind what it sent may be its end, and then it is to get none.
-	blocked := c.s.Blocks()
-	if deaf := c.parked && !blocked && (c.staging || !c.mustRead()); deaf != c.deaf && !c.closed {
+	if deaf := c.starved || c.parked && !c.s.Blocks() && (c.staging || !c.mustRead()); deaf != c.deaf && !c.closed {
 		c.deaf = deaf
 		c.rearm()
 	}
@@ -456,7 +451,7 @@ func (c *conn) look() {
 // it again and again.
 func (c *conn) rearm() {
 	var events uint32
-	if !c.eof && !c.closing && !c.l.draining && !c.growing && !c.staging {
+	if !c.eof && !c.closing && !c.l.draining && !c.growing && !c.staging && (!c.starved || !c.ending) {
 		events = halfEnded
 		if !c.deaf {
 			events |= readable

@@ -66,6 +66,12 @@
 // (growth.go). A buffer grows at most eightfold at a time. So a client that only announces a huge
 // argument cannot make the server allocate the memory for it.
 //
+// A buffer beyond the first 64 KiB needs a reservation. A connection that gets none is starved. Its
+// unfinished request is skipped and answered with OOM. If its requests wait behind a command, the
+// rest stays in the socket until they run or the process is no longer full. The first buffer is
+// filled without asking, but is kept only while the process has memory for it. Otherwise an
+// unfinished request is skipped too, and a blocked client is disconnected.
+//
 // # Forwarding
 //
 // A forwarder sends a client's request to the node that MOVED would name. Replies must keep their

@@ -4,6 +4,7 @@ import (
 	"github.com/streamd/streamd/pages"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/room"
 )
 
 const (
@@ -25,50 +26,81 @@ func (c *conn) roomFor() int {
 	return 2 * cap(c.in)
 }
 
-// largerBuffer returns the successor of an input buffer below growAside. If memory is short, it has
-// only that size, so that growLater decides about the rest.
-func (c *conn) largerBuffer() []byte {
-	size, memory := c.roomFor(), c.l.executor.Memory()
-	if size <= growAside || !memory.ReserveBuffer(size) {
-		return c.l.bufferFor(min(size, max(growAside, cap(c.in)+readBytes)))
+// grow moves the input to a buffer of at least size bytes, and reports whether the process has the
+// memory. It does not ask for a buffer of readBytes, without which no request could be read.
+func (c *conn) grow(size int) bool {
+	if size > readBytes {
+		if c.l.executor.Memory().Ask(room.Requests, int64(size)) != room.Granted {
+			return false
+		}
+		c.largeBytes += size
+		if cap(c.in) >= growAside {
+			c.growLater(size)
+			return true
+		}
+		defer memwatch.Made(size)
 	}
-	defer memwatch.Made(size)
-	c.largeBytes += size
-	return c.l.bufferFor(size)
+	grown := append(c.l.bufferFor(size), c.in[c.start:]...)
+	c.l.release(c.in)
+	c.in, c.start = grown, 0
+	return true
 }
 
-// growLater starts a goroutine that enlarges the input buffer. Nothing is read meanwhile. It
-// returns false if the request is too large, or if the process has no memory for it.
-func (c *conn) growLater() bool {
-	size, rest := c.roomFor(), c.in[c.start:]
-	if c.parser.Partial() && c.l.executor.TooLarge(c.parser.First(rest), len(rest)+c.parser.Missing(len(rest))) {
-		c.tooLarge = true
-		return false
-	}
-	reserved := c.l.executor.Memory().ReserveBuffer(size)
-	if reserved {
-		c.largeBytes += size
-	} else if c.parser.Partial() {
-		return false
-	}
+// growLater starts a goroutine that makes the reserved buffer. Nothing is read meanwhile.
+func (c *conn) growLater(size int) {
+	rest := c.in[c.start:]
 	c.growing = true
 	c.l.growing = append(c.l.growing, c)
 	c.rearm()
 	c.l.growers.Go(func() {
 		grown := pages.Grow(rest, size)
-		if reserved {
-			memwatch.Made(size)
-		}
+		memwatch.Made(size)
 		c.grown.Store(&grown)
 		c.l.Wake()
 	})
-	return true
+}
+
+// exceedsLog reports whether the request under way is too large for the log.
+func (c *conn) exceedsLog() bool {
+	rest := c.in[c.start:]
+	return c.parser.Partial() && c.l.executor.TooLarge(c.parser.First(rest), len(rest)+c.parser.Missing(len(rest)))
+}
+
+// mayKeepInput reports whether the process has memory for a buffer that grow did not ask for. The
+// caller holds the lock.
+func (c *conn) mayKeepInput() bool {
+	exempt := cap(c.in) != readBytes || len(c.in)-c.start <= smallInput
+	return exempt || c.l.executor.Memory().Ask(room.Buffers, readBytes) == room.Granted
+}
+
+// refuseUnfinished gives up the unfinished request if it lacks memory, and reports whether it is
+// now skipped. A starved request that makeRoom can still move to the front gets another try. The
+// caller holds the lock.
+func (c *conn) refuseUnfinished() bool {
+	switch stuck := c.starved && c.start < len(c.in)-c.start; {
+	case !stuck && c.mayKeepInput():
+	case c.parser.Partial():
+		c.skipping = true
+		c.tooLarge = c.exceedsLog()
+	default: // an inline request cannot be skipped
+		c.dropInput()
+	}
+	return c.skipping
+}
+
+// dropInput ends the connection as if the client had left before it sent the unconsumed input.
+func (c *conn) dropInput() {
+	c.reason = "no memory for its input"
+	c.start = len(c.in)
+	c.eof = true
+	c.rearm()
+	c.look()
 }
 
 // countLarge updates the executor's count of memory for large input buffers.
 func (c *conn) countLarge() {
 	size := 0
-	if cap(c.in) > growAside {
+	if cap(c.in) > readBytes {
 		size = cap(c.in)
 	}
 	if size != c.largeBytes && !c.growing {

@@ -1,12 +1,15 @@
 package loop_test
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"math"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -231,4 +234,121 @@ func (r *rig) reserves(bytes int) bool {
 	}
 	memory.Release(rest)
 	return false
+}
+
+// TestUnfinishedInputAsksForMemory: a request of any size is dropped while it arrives if the
+// process has no memory for it.
+func TestUnfinishedInputAsksForMemory(t *testing.T) {
+	r := newRig(t, 1)
+	x := r.client()
+	r.exhaustMemory(x)
+	for _, size := range []int{100_000, 300_000, 1_000_000, 5_000_000} {
+		c := r.client()
+		c.send("ECHO", strings.Repeat("v", size))
+		if got := c.read(); !strings.HasPrefix(got, "-OOM ") {
+			t.Errorf("ECHO of %d bytes: %.40s", size, got)
+		}
+		c.want("+PONG", "PING")
+	}
+}
+
+// TestFirstBuffersAskForMemory: many connections cannot each keep one read buffer in a process that
+// has no memory, whether their input is unfinished or behind a blocked command.
+func TestFirstBuffersAskForMemory(t *testing.T) {
+	r := newRig(t, 1)
+	x := r.client()
+	r.exhaustMemory(x)
+	request := resp.AppendRequest(nil, "ECHO", strings.Repeat("v", 20_000))
+	var c *client
+	for range 8 { // the process is not measured for each buffer
+		c = r.client()
+		c.write(request[:len(request)-1])
+		c.taken()
+	}
+	c.write([]byte("\n"))
+	if got := c.read(); !strings.HasPrefix(got, "-OOM ") {
+		t.Errorf("the unfinished request: %.40s", got)
+	}
+	c.write(append([]byte("BLPOP l 0\r\n"), request...))
+	c.want("EOF")
+}
+
+func (c *client) write(b []byte) {
+	c.t.Helper()
+	if _, err := c.conn.Write(b); err != nil {
+		c.t.Error(err)
+	}
+}
+
+// blockWithoutMemory returns a blocked client with so many PINGs behind its command that the server
+// has stopped reading them. rest is what it has yet to send.
+func (r *rig) blockWithoutMemory(x *client, pings int) (c *client, rest []byte) {
+	r.t.Helper()
+	const accepted = 80 << 10 // needs a second buffer
+	all := bytes.Repeat(resp.AppendRequest(nil, "PING"), pings)
+	c = r.client()
+	c.send("BLPOP", "l", "0")
+	x.untilInfo("blocked_clients", 1)
+	c.write(all[:accepted])
+	c.taken()
+	r.exhaustMemory(x)
+	_ = c.conn.SetWriteDeadline(time.Now().Add(200 * time.Millisecond)) // Write reports a closed connection
+	n, err := c.conn.UnixConn.Write(all[accepted:])
+	if !os.IsTimeout(err) {
+		r.t.Fatalf("the server has read %d more bytes: %v", n, err)
+	}
+	return c, all[accepted+n:]
+}
+
+// TestWaitingInputStaysInTheSocket: without memory, requests behind a blocked command are not read,
+// and the loop rests. They all run when the command ends.
+func TestWaitingInputStaysInTheSocket(t *testing.T) {
+	const pings = 50_000
+	r := newRig(t, 1)
+	x := r.client()
+	c, rest := r.blockWithoutMemory(x, pings)
+	rounds := func() int64 {
+		r.ex.Lock()
+		defer r.ex.Unlock()
+		return r.node.Stats.LoopCycles
+	}
+	before := rounds()
+	c.silent()
+	if n := rounds() - before; n > 100 {
+		t.Errorf("%d rounds without work", n)
+	}
+	r.memory.Store(0)
+	x.until(":1", "RPUSH", "l", "job")
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() { c.write(rest) })
+	if got := c.read(); !strings.Contains(got, "job") {
+		t.Errorf("BLPOP: %s", got)
+	}
+	for i := range pings {
+		if got := c.read(); got != "+PONG" {
+			t.Fatalf("PING %d: %s", i, got)
+		}
+	}
+}
+
+// TestUnreadClientIsSeenToLeave: a blocked client whose input is not read ends its wait by leaving.
+func TestUnreadClientIsSeenToLeave(t *testing.T) {
+	r := newRig(t, 1)
+	x := r.client()
+	c, _ := r.blockWithoutMemory(x, 50_000)
+	if err := c.conn.CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	x.untilInfo("connected_clients", 1)
+}
+
+// TestReadingGoesOnWithMemory: over TCP, the end of a client may wait behind its unread input. So
+// the server reads on once it has memory, although the command is still blocked.
+func TestReadingGoesOnWithMemory(t *testing.T) {
+	r := newRig(t, 1)
+	c, rest := r.blockWithoutMemory(r.client(), 50_000)
+	r.memory.Store(0)
+	c.write(rest)
+	c.taken()
 }

@@ -58,7 +58,7 @@ type Loop struct {
 	held        []*conn // have output that waits for the log
 	loads       replyLoads
 	going       []*conn // have a reply that goes on, and room for the next piece
-	slow        []*conn // have more output waiting than their soft limit, or a reply that goes on
+	slow        []*conn // have more output waiting than their soft limit, a reply that goes on, or are starved
 	slowChecked time.Time
 	now         time.Time // when the last command ended
 	began       time.Time // the round under way
@@ -327,6 +327,10 @@ func (l *Loop) event(ev *event) {
 	}
 	if ev.events&(readable|halfEnded|hungUp|broken) != 0 {
 		c.readable = true
+		if c.starved && ev.events&(halfEnded|hungUp|broken) != 0 {
+			c.ending = true
+			c.rearm()
+		}
 		if !c.queued {
 			c.queued = true
 			l.ready = append(l.ready, c)

@@ -254,13 +254,14 @@ func (c *conn) overSoft() (seconds int64, over bool) {
 	return limit.SoftSeconds, limit.Soft > 0 && size > limit.Soft
 }
 
-// noteSlow has a connection looked after whose output grew past its soft limit, or whose reply goes on. Under the lock.
+// noteSlow has a connection looked after whose output grew past its soft limit, whose reply goes
+// on, or that is starved. The caller holds the lock.
 func (c *conn) noteSlow() {
 	_, over := c.overSoft()
 	if c.slow && !over {
 		c.softSince = time.Time{}
 	}
-	if c.slow || c.closed || !over && !c.goesOn() {
+	if c.slow || c.closed || !over && !c.goesOn() && !c.starved {
 		return
 	}
 	c.slow, c.softSince, c.stuckAt = true, time.Time{}, -1
@@ -290,13 +291,16 @@ func (l *Loop) checkSlow() {
 		case c.softSince.IsZero():
 			c.softSince = now
 		}
+		if c.starved && !l.executor.Memory().ProcessFull() {
+			c.look() // the end of the client may be behind its unread input
+		}
 		switch c.slow = false; {
 		case c.closed:
 		case over && now.Sub(c.softSince) > time.Duration(seconds)*time.Second:
 			c.dropSlow("output was past the soft limit for too long (client-output-buffer-limit)")
 		case c.isStuck(now):
 			c.dropSlow("nothing of a long reply was taken for a minute")
-		case over || c.goesOn():
+		case over || c.goesOn() || c.starved:
 			c.slow = true
 			kept = append(kept, c)
 		}

@@ -1,5 +1,7 @@
 package capacity
 
+import "fmt"
+
 // programRow is a fixed program with a name.
 type programRow struct {
 	name string
@@ -20,6 +22,20 @@ func scriptOf(parts ...repeated) scriptStep { return scriptStep{parts: parts} }
 // keysThenDel deletes keys by a pattern, as cache libraries do.
 var keysThenDel = repeated{lua: `local keys = redis.call('KEYS', 'k:*')
 	for i = 1, #keys, 5000 do redis.call('DEL', unpack(keys, i, math.min(i + 4999, #keys))) end`}
+
+// inputRows returns the piles of input with other sizes, because each size has its own buffers.
+func inputRows() (rows []programRow) {
+	for _, kind := range pileKinds {
+		if !kind.waits || !kind.unfinished && kind.opening == "" {
+			continue
+		}
+		for _, size := range []int{60_000, 100_000, 300_000, 5_000_000} {
+			kind.textBytes = []int{size}
+			rows = append(rows, programRow{fmt.Sprint(kind.name, "_", size), kind.program()})
+		}
+	}
+	return rows
+}
 
 // programRows returns programs at the edge of a container. Most of them get 0.7.0 killed.
 func programRows() []programRow {

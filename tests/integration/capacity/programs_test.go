@@ -48,6 +48,11 @@ func TestMemoryRuleWithPrograms(t *testing.T) {
 			t.Run(kind.name, kind.program().try)
 		}
 	})
+	t.Run("inputs", func(t *testing.T) {
+		for _, row := range inputRows() {
+			t.Run(row.name, row.try)
+		}
+	})
 	t.Run("timers", func(t *testing.T) {
 		for _, kind := range timerKinds {
 			t.Run(kind.name, kind.program().try)
