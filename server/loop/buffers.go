@@ -26,7 +26,7 @@ func (l *Loop) buffer() []byte {
 	return make([]byte, 0, readBytes)
 }
 
-// bufferFor returns a free read buffer with room for at least size bytes.
+// bufferFor returns a free read buffer of at least size bytes.
 func (l *Loop) bufferFor(size int) []byte {
 	switch {
 	case size <= readBytes:
@@ -54,7 +54,7 @@ func (l *Loop) release(b []byte) {
 // scratch has the buffers for output and for TLS that one goroutine uses again and again.
 type scratch struct {
 	outs   [][]byte // free output buffers
-	sealed []byte   // room for the encrypted input of a socket
+	sealed []byte   // holds the encrypted input of a socket
 }
 
 // outBuffer returns a free output buffer, or nil.

@@ -189,8 +189,8 @@ func (c *conn) fill() {
 		c.refusal.heard(c, len(c.in) == 0)
 	}
 	c.l.reads++
-	room := c.in[len(c.in):min(len(c.in)+mostRead, cap(c.in))]
-	n, err := c.tls.receive(&c.l.scratch, c.fd, room)
+	into := c.in[len(c.in):min(len(c.in)+mostRead, cap(c.in))]
+	n, err := c.tls.receive(&c.l.scratch, c.fd, into)
 	switch {
 	case n > 0:
 		c.in = c.in[:len(c.in)+n]
@@ -221,7 +221,7 @@ func (c *conn) makeRoom() bool {
 	if cap(c.in) < readBytes {
 		return c.grow(readBytes)
 	}
-	c.starved = c.exceedsLog() || !c.grow(c.roomFor())
+	c.starved = c.exceedsLog() || !c.grow(c.nextSize())
 	return !c.starved && !c.growing
 }
 
@@ -307,7 +307,7 @@ func (c *conn) one() (cost int, more bool) {
 		return c.skipOne()
 	}
 	limits := c.l.settings.Limits(c.s.Authenticated)
-	args, n, err := c.parser.ParseIn(&c.l.room, c.in[c.start:], limits)
+	args, n, err := c.parser.ParseIn(&c.l.argBuffer, c.in[c.start:], limits)
 	if err != nil {
 		c.protocolError(err)
 		return 0, false
@@ -408,7 +408,7 @@ func (c *conn) afterExecute() {
 	case len(rest) == 0:
 		c.lastInput = int32(min(len(c.in), widestBuffer))
 		if cap(c.in) > widestBuffer { // what is kept for the next command must not keep all of this
-			c.l.room = resp.Room{}
+			c.l.argBuffer = resp.Room{}
 			c.l.executor.LetGo()
 			c.l.executor.Memory().Released(cap(c.in))
 		}

@@ -16,7 +16,7 @@ const (
 	// forwardBytes and forwardSteps bound what one client has under way at another node. Beyond it takes no input until all is answered.
 	forwardBytes = 1 << 20
 	forwardSteps = 4096
-	// maxKeptSteps bounds forwarder.room.
+	// maxKeptSteps bounds forwarder.spareSteps.
 	maxKeptSteps = 40
 	// wholeBytes is the size up to which a reply is passed on when it is complete: one that breaks off can still be told as an error.
 	wholeBytes = 64 << 10
@@ -60,18 +60,18 @@ func (st *step) isText() bool { return st.to == 0 }
 // behind what came later. If all that was sent is refused, the steps go to retries and are offered to the gate again, one after the other,
 // before anything else the client sends. Fields are guarded by the executor's lock.
 type forwarder struct {
-	c        *conn
-	node     string
-	addr     netip.AddrPort
-	secure   bool // addr speaks TLS
-	upstream *upstreamConn
-	steps    []step
-	room     []step // empty; the memory of earlier steps, for the next pipeline
-	at, next int
-	open     int    // requests without their reply that were put into the upstream
-	text     []byte // of all requests
-	size     int64  // of it, as Node.Forwarding counts it
-	held     int    // bytes of text steps
+	c          *conn
+	node       string
+	addr       netip.AddrPort
+	secure     bool // addr speaks TLS
+	upstream   *upstreamConn
+	steps      []step
+	spareSteps []step // empty; the memory of earlier steps, for the next pipeline
+	at, next   int
+	open       int    // requests without their reply that were put into the upstream
+	text       []byte // of all requests
+	size       int64  // of it, as Node.Forwarding counts it
+	held       int    // bytes of text steps
 
 	partial []byte // of the reply under way, as long as none of it was shown
 	shown   bool   // a part of it was
@@ -153,10 +153,10 @@ func (c *conn) forward(args [][]byte) {
 	}
 	r.count(int64(st.to - st.from))
 	if r.steps == nil {
-		r.steps = r.room
+		r.steps = r.spareSteps
 	}
-	if r.steps = append(r.steps, st); cap(r.steps) > cap(r.room) && cap(r.steps) <= maxKeptSteps {
-		r.room = r.steps[:0]
+	if r.steps = append(r.steps, st); cap(r.steps) > cap(r.spareSteps) && cap(r.steps) <= maxKeptSteps {
+		r.spareSteps = r.steps[:0]
 	}
 	r.pumpSoon()
 }

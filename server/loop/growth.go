@@ -16,9 +16,9 @@ const (
 	maxGrowthFactor = 8
 )
 
-// roomFor returns the next size of the input buffer: large enough for the argument under way, else
+// nextSize returns the next size of the input buffer: large enough for the argument under way, else
 // twice the present size.
-func (c *conn) roomFor() int {
+func (c *conn) nextSize() int {
 	waiting := len(c.in) - c.start
 	if missing := c.parser.Missing(waiting); missing > readBytes {
 		return min(waiting+missing+readBytes, maxGrowthFactor*cap(c.in))
@@ -162,6 +162,6 @@ func (l *Loop) takeGrown() {
 func (c *conn) leaveInput() {
 	c.s.InputKept = false
 	c.in, c.start = append(c.l.buffer(), c.in[c.start:]...), 0
-	c.l.room = resp.Room{}
+	c.l.argBuffer = resp.Room{}
 	c.l.executor.LetGo()
 }

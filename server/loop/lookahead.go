@@ -23,7 +23,7 @@ func (c *conn) lookAhead() (requests int) {
 	var keys [machine.MostPrefetched][]byte
 	in, limits := c.in[c.start:min(len(c.in), c.start+lookAheadBytes)], c.l.settings.Limits(c.s.Authenticated)
 	for ; requests < len(keys) && len(in) > 0 && in[0] == '*'; requests++ {
-		args, n, _ := parser.ParseIn(&c.l.room, in, limits) // an error is answered in its turn
+		args, n, _ := parser.ParseIn(&c.l.argBuffer, in, limits) // an error is answered in its turn
 		if len(args) < 2 || string(args[0]) != "XADD" && string(args[0]) != "xadd" || bytes.Equal(args[1], keys[0]) {
 			break
 		}

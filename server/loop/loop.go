@@ -19,7 +19,7 @@ const (
 	// replyConns is after how many sockets a round that needs no sync sends its replies. The sockets
 	// are still in the processor's cache then, and their clients work while the round goes on.
 	replyConns = 4 * batchConns
-	// readBytes is the room offered to one read.
+	// readBytes is the size of an ordinary read buffer.
 	readBytes = 64 << 10
 	// mostRead bounds one read into a large buffer. The kernel goes on as long as the client sends,
 	// and other clients would wait.
@@ -45,7 +45,7 @@ type Loop struct {
 	conns   connTable
 	buffers [][]byte // free read buffers of readBytes
 	scratch
-	room resp.Room
+	argBuffer resp.Room
 
 	output   outputBudget
 	laggards laggards

@@ -147,8 +147,8 @@ func (r *relay) adopt() {
 	}
 }
 
-// room returns the buffer for the next read of a socket.
-func (r *relay) room(e *tunnelEnd) []byte {
+// readBuffer returns the buffer for the next read of a socket.
+func (r *relay) readBuffer(e *tunnelEnd) []byte {
 	switch {
 	case r.unsentBytes < relayBufferBytes:
 		return r.buffer

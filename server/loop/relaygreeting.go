@@ -141,7 +141,7 @@ func (c *conn) takeGreeting() {
 		c.notRelayed()
 		return
 	}
-	args, n, err := c.parser.ParseIn(&c.l.room, in, c.l.settings.Limits(false))
+	args, n, err := c.parser.ParseIn(&c.l.argBuffer, in, c.l.settings.Limits(false))
 	if err != nil {
 		c.protocolError(err)
 	}

@@ -69,13 +69,13 @@ func TestRecordLayerGoesOn(t *testing.T) {
 			}
 		}
 		var got []byte
-		room := make([]byte, 64<<10)
+		buffer := make([]byte, 64<<10)
 		for in := tap.taped.Bytes(); len(in) > 0; {
 			cut := min(len(in), 1+len(got)%13)
 			layer.wire.in, in = in[:cut], in[cut:]
 			for len(layer.wire.in) > 0 {
-				n, err := layer.conn.Read(room)
-				got = append(got, room[:n]...)
+				n, err := layer.conn.Read(buffer)
+				got = append(got, buffer[:n]...)
 				if err != nil && !errors.Is(err, errMore) {
 					t.Fatalf("after %d of %d bytes: %v", len(got), len(want), err)
 				}

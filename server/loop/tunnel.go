@@ -49,14 +49,14 @@ func (t *tunnel) event(ev event) {
 // pass reads from one end, and writes to the other.
 func (t *tunnel) pass(from, to *tunnelEnd) {
 	r := t.relay
-	room := r.room(from)
-	n, err := from.tls.receive(&r.scratch, from.fd, room)
+	buffer := r.readBuffer(from)
+	n, err := from.tls.receive(&r.scratch, from.fd, buffer)
 	if err != nil && (errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINTR)) {
 		return
 	}
 	from.heard = r.now
 	from.ended = n == 0 || from.tls.over()
-	if rest := t.write(to, room[:n]); rest != nil {
+	if rest := t.write(to, buffer[:n]); rest != nil {
 		t.keep(to, bytes.Clone(rest))
 	}
 }
