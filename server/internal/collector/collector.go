@@ -27,14 +27,14 @@ type Throttle struct {
 	notBeforeNS atomic.Int64 // Unix time
 }
 
-// Retry is the function Retry with Collect. After a failure it reports false for four times as long
-// as that collection took.
-func (t *Throttle) Retry(fits func() bool) bool {
+// Retry is the function Retry. After a failure it reports false for four times as long as that
+// collection took.
+func (t *Throttle) Retry(collect func(), fits func() bool) bool {
 	begun := time.Now()
 	if begun.UnixNano() < t.notBeforeNS.Load() {
 		return false
 	}
-	if Retry(Collect, fits) {
+	if Retry(collect, fits) {
 		return true
 	}
 	t.notBeforeNS.Store(begun.Add(5 * time.Since(begun)).UnixNano())

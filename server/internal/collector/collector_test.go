@@ -61,7 +61,7 @@ func TestThrottleMeasuresAfterACollection(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	var throttle Throttle
-	fits := throttle.Retry(func() bool {
+	fits := throttle.Retry(Collect, func() bool {
 		runtime.ReadMemStats(&after)
 		return true
 	})

@@ -63,7 +63,7 @@ func (w *Watch) askForResult(size int64) room.Answer {
 	case possible && fits():
 	case r.building.Load() > 0:
 		return room.Wait
-	case !possible || !r.forResults.Retry(fits):
+	case !possible || !r.forResults.Retry(collector.Collect, fits):
 		return room.Refused
 	}
 	// Free pages may be too scattered for the result. The runtime returns none while it collects.
@@ -95,12 +95,14 @@ var growingBytes atomic.Int64
 // askForBuffer is Reserve for a buffer that the caller makes next, and then reports with Made. It
 // also measures the process, because requests can fill it between two ticks.
 func (w *Watch) askForBuffer(size int) room.Answer {
-	if r := &w.reservations; !w.Reserve(size) {
+	r := &w.reservations
+	if !w.Reserve(size) {
 		fitsBeside := func(live int64) bool {
 			return room.Process{Limit: w.options.Limit(), Live: live}.Budget(0).TemporaryBytes > int64(size)
 		}
 		possible := !w.options.SharedHeap && fitsBeside(r.dataBytes.Load()+r.bytes.Load())
-		if !possible || !r.forRequests.Retry(func() bool { return fitsBeside(collector.ReadHeap().Live + growingBytes.Load()) }) {
+		fitsNow := func() bool { return fitsBeside(collector.ReadHeap().Live + growingBytes.Load()) }
+		if !possible || !r.forRequests.Retry(collector.Collect, fitsNow) {
 			return room.Refused
 		}
 		r.bytes.Add(int64(size))
@@ -111,9 +113,9 @@ func (w *Watch) askForBuffer(size int) room.Answer {
 		// collector's own limit is no reason to collect.
 		p := collector.ReadProcess()
 		brink, _ := room.Brink(w.options.Limit())
-		return w.options.SharedHeap || p.Resident+w.reservations.building.Load()+growingBytes.Load() <= max(brink, p.Limit)
+		return w.options.SharedHeap || p.Resident+r.building.Load()+growingBytes.Load() <= max(brink, p.Limit)
 	}
-	if fits() || collector.Retry(collector.Release, fits) { // the buffers of earlier requests may be in the way
+	if fits() || r.forRequests.Retry(collector.Release, fits) { // the buffers of earlier requests may be in the way
 		return room.Granted
 	}
 	Made(size)
