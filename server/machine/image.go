@@ -213,6 +213,9 @@ func (img *Image) Abandon() {
 // Spoilt tells that the state was replaced before all of it was walked: the image is not complete and never will be.
 func (img *Image) Spoilt() bool { return img.spoilt }
 
+// ReadyBytes returns the size of the encoded keys that the next Take gives.
+func (img *Image) ReadyBytes() int { return len(img.ready.encoded) }
+
 // Take gives keys what the image got since the last Take, and uses the room of what was in it.
 // Taking between steps keeps little in memory; what is left after the last one is for Encode.
 func (img *Image) Take(keys *Taken) {

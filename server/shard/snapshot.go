@@ -34,6 +34,8 @@ const (
 	// steps is how many times a snapshot reads stepKeys keys before it writes the result. A
 	// low-priority goroutine does the writing, and may have to wait to be scheduled for each write.
 	steps = 16
+	// batchBytes ends those steps early. A full process has little memory for their result.
+	batchBytes = 512 << 10
 )
 
 // Runner runs a part of a snapshot that needs no lock, and returns when it is done.
@@ -128,9 +130,10 @@ func (s *Shard) encode(img *machine.Image, w io.Writer, lock sync.Locker, run Ru
 	enc := machine.NewEncoder(progressWriter{w, &s.progress}, img)
 	var keys machine.Taken
 	for walked := false; !walked; {
-		for n := 0; n < steps && !walked; n++ {
+		for n, ready := 0, 0; n < steps && ready < batchBytes && !walked; n++ {
 			lock.Lock()
 			walked = img.Step(stepKeys)
+			ready = img.ReadyBytes()
 			closing, spoilt := s.closing, img.Spoilt()
 			lock.Unlock()
 			switch {
