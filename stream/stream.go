@@ -89,13 +89,8 @@ func (s *Stream) EachNode(visit func(first, last ID, entries int64) bool) {
 
 // SizeBytes estimates the memory of the stream.
 func (s *Stream) SizeBytes() int64 {
-	size := streamBytes + s.memory + s.idmp.memory +
+	size := streamBytes + s.memory + s.spareBytes() + s.idmp.memory +
 		s.nodes.count*nodeBytes + s.nodes.names + int64(len(s.nodes.chunks))*(chunkBytes+8)
-	for _, b := range s.spare {
-		if b != nil {
-			size += b.memory()
-		}
-	}
 	if s.ext != nil {
 		size += extensionBytes + s.ext.options.SizeBytes() + s.DelayedBytes() + s.ext.terms.sizeBytes() + s.ext.schedules.sizeBytes()
 		size += totalsBytes(s.ext.totals) + s.ext.history.sizeBytes() + s.diskSums().memory

@@ -159,6 +159,7 @@ func promote(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64)
 	if DueOnDisk(o, op.AtMS) {
 		defer o.Stream.WantOverdue(uint64(op.AtMS))
 	}
+	moved := false
 	for n < limit {
 		if first, ok := o.Stream.FirstDelayed(); !ok || int64(first.MS) > op.AtMS || withholds(op, o) {
 			break
@@ -169,8 +170,12 @@ func promote(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64)
 			n += plans.run(&x, &e)
 		} else {
 			arrive(m, op, o, &e)
+			moved = true
 			n++
 		}
+	}
+	if moved {
+		o.Stream.Shrink()
 	}
 	return n
 }

@@ -94,3 +94,8 @@ func ExpiryPilesUp(o *machine.Object, nowMS int64) (piles bool) {
 	}
 	return piles
 }
+
+func buriesExpired(o *machine.Object) (found bool) {
+	o.Groups.EachBurying(func(*groups.Group) { found = true })
+	return found
+}

@@ -179,6 +179,7 @@ func addAt(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fi
 	}
 	addToTotals(m, o, fields, op.ClockMS())
 	entryAdded(m, op, key, o, nil)
+	o.Stream.Shrink()
 	return true
 }
 
