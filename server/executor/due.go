@@ -25,6 +25,10 @@ const (
 	// most.
 	rollOutStreams = 64
 	rollOutEvery   = time.Millisecond
+
+	// dueRest is how long timed work rests after a turn in which all streams awaited a client.
+	dueRest   = 10 * time.Millisecond
+	skipSteps = 4 // cost of a stream that awaits a client
 )
 
 // timedWork is the part of the executor that makes the changes that are due in streams.
@@ -43,6 +47,7 @@ type timedWork struct {
 	caughtUp    int64         // steps of timed work that the gate has done since the last tick
 	dueShard    int           // the shard whose timed work had the last turn
 	nextRollOut time.Duration // uptime at which the next idle streams catch up
+	restsUntil  time.Duration // uptime at which a dueRest ends
 }
 
 // timedHost is the executor as timed work and expiry see it.
@@ -62,7 +67,7 @@ func (tw *timedWork) nextDue(now time.Time, wait time.Duration) time.Duration {
 			continue // NextStreamDue would visit every database
 		}
 		if due, _ := sh.Machine.NextStreamDue(); due < now.Add(wait).UnixMilli()+1 && sh.TimeCounts() {
-			wait = min(wait, time.UnixMilli(due).Sub(now))
+			wait = min(wait, max(time.UnixMilli(due).Sub(now), tw.restsUntil-tw.clock.uptime))
 		}
 	}
 	return wait
@@ -112,14 +117,42 @@ func (tw *timedWork) absorbClockJump() {
 
 // streamsDue makes changes that are due in the streams of a shard, until the turn is over.
 func (tw *timedWork) streamsDue(sh *shard.Shard, turn budget.Turn) {
+	if tw.clock.uptime < tw.restsUntil {
+		return
+	}
+	var worked, skipped bool
 	for !turn.Over() && sh.Machine.AnyStreamDue(tw.clock.nowMS) && sh.TimeCounts() {
 		tw.meter.Spend(1)
 		sh.Machine.StreamsDue(tw.clock.nowMS, dueStreams, func(db int, key []byte) {
-			if !turn.Over() {
+			switch {
+			case turn.Over():
+			case tw.awaitsClient(sh, db, key):
+				skipped = true
+			default:
+				worked = true
 				tw.streamDue(sh, db, key, budget.TurnSteps)
 			}
 		})
 	}
+	if skipped && !worked {
+		tw.restsUntil = tw.clock.uptime + dueRest
+	}
+}
+
+// awaitsClient reports whether the timed work of a stream would add data in the stage Critical,
+// while no client is blocked on it. The stream then goes to the end of those that are due. It stays
+// due, so the gate does the work for the next command. Entries on disk wait in diskarrivals.go.
+func (tw *timedWork) awaitsClient(sh *shard.Shard, db int, key []byte) bool {
+	if !tw.memory.Critical() || tw.parked.byKey[session.WatchKey{DB: db, Key: string(key)}] != nil {
+		return false
+	}
+	o, nowMS := sh.Machine.StreamAt(db, key), tw.clock.nowMS
+	if o == nil || streams.DueOnDisk(o, nowMS) || !streams.DueAdds(o, nowMS) {
+		return false
+	}
+	tw.meter.Spend(skipSteps)
+	sh.Machine.Reschedule(o, nowMS)
+	return true
 }
 
 // streamDue makes the changes that are due in one stream, in about the given number of steps. It

@@ -2,8 +2,11 @@ package executor_test
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/server/machine"
 )
 
 // TestMovedEntriesTakeLittleMemory: while the entries of a small stream arrive or become dead
@@ -55,4 +58,47 @@ func TestMovedEntriesTakeLittleMemory(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestTimersThatAddWaitForClients: in the stage Critical, entries arrive or become dead letters
+// only for a client that uses their stream. Timers that free memory go on.
+func TestTimersThatAddWaitForClients(t *testing.T) {
+	ballast := make([]byte, 16<<20) // leaves keys and values no room below the stage Critical
+	runtime.GC()
+	r, _, _ := newRoomyLeader(t)
+	m := r.node.Machine
+	for _, command := range []string{
+		"SETRANGE filler 1000000 x",
+		"XADD asked DELAY 1s * f v",
+		"XADD unasked DELAY 1s * f v",
+		"XADD awaited DELAY 1s * f v",
+		"XGROUP CREATE letters g 0 MKSTREAM EXPIRED DLQ",
+		"XADD letters TTL 1s * f v",
+		"XADD expiring TTL 1s * f v",
+	} {
+		r.client("a").repeat(1, strings.Fields(command)...)
+	}
+	wantLengths := func(lengths map[string]int64) {
+		t.Helper()
+		for key, want := range lengths {
+			if got := m.StreamAt(0, []byte(key)).Stream.Len(); got != want {
+				t.Errorf("%s has %d entries, want %d", key, got, want)
+			}
+		}
+	}
+	r.say("b", "XREAD BLOCK 0 STREAMS awaited 0")
+	r.ex.Memory().HeedMajorities(map[*machine.Machine]int64{m: 10 << 20})
+	r.tick(500)
+	r.tick(500)
+	r.tick(500)
+	wantLengths(map[string]int64{"asked": 0, "unasked": 0, "awaited": 1, "letters": 1, "expiring": 0})
+	if _, wait := r.nextTick(); wait <= 0 {
+		t.Error("the loop spins while the timers wait")
+	}
+	r.talk("a: XLEN asked\na< :1")
+
+	r.ex.Memory().HeedMajorities(nil)
+	r.tick(500)
+	wantLengths(map[string]int64{"unasked": 1, "letters": 0, "{letters}:dead": 1})
+	runtime.KeepAlive(ballast)
 }

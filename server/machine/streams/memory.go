@@ -99,3 +99,16 @@ func buriesExpired(o *machine.Object) (found bool) {
 	o.Groups.EachBurying(func(*groups.Group) { found = true })
 	return found
 }
+
+// DueAdds reports whether the work that is due in o may add entries or dead letters, and is not
+// known to delete data.
+func DueAdds(o *machine.Object, nowMS int64) bool {
+	if ms := o.DeadlineMS(); ms != 0 && ms <= nowMS || retentionDue(o, nowMS) <= nowMS {
+		return false
+	}
+	if Expires(o, nowMS) {
+		return buriesExpired(o)
+	}
+	first, delayed := o.Stream.FirstDelayed()
+	return delayed && int64(first.MS) <= nowMS || o.Groups.Due(nowMS) <= nowMS
+}
