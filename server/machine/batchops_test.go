@@ -22,3 +22,21 @@ func TestBatchOfShortOps(t *testing.T) {
 		t.Errorf("%d bytes are left", len(payload))
 	}
 }
+
+// A start waits for the collector only between batches, and a short StreamDue may copy much data.
+func TestBatchHasFewTimedOps(t *testing.T) {
+	op := Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: 1, N: [4]int64{DueLimit: 1}}}
+	var payload []byte
+	for range 1000 {
+		payload = AppendOp(payload, &op)
+	}
+	var b Batch
+	for left := 1000; left > 0; b.Reset() {
+		rest, err := b.Decode(payload, 1)
+		if err != nil || b.Len() == 0 || b.Len() > 32 {
+			t.Fatalf("a batch has %d ops, error %v", b.Len(), err)
+		}
+		payload = rest
+		left -= b.Len()
+	}
+}

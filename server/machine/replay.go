@@ -10,11 +10,16 @@ const batchBytes = 64 << 10
 // it is in the log, and a start must not need much more memory than the server had.
 const batchOps = 512
 
+// batchDueOps bounds the StreamDue ops of a batch of usual size. Each may copy far more than its
+// bytes in the log, and a start waits for the garbage collector only between batches.
+const batchDueOps = 16
+
 // Batch is a run of logged ops, decoded by one goroutine to be applied by another. It owns the bytes that its ops refer to.
 type Batch struct {
 	buf    []byte
 	ops    []Op // the first n are in use, the others keep their room
 	n      int
+	due    int // number of StreamDue ops
 	frames []batchFrame
 	index  uint64 // see Index
 }
@@ -51,7 +56,7 @@ func (b *Batch) Decode(payload []byte, index uint64) (rest []byte, err error) {
 // decode adds the ops in src and returns how many bytes of it are left.
 func (b *Batch) decode(src []byte) (left int, err error) {
 	for len(src) > 0 {
-		if b.n == batchOps && cap(b.buf) == batchBytes {
+		if (b.n == batchOps || b.due == batchDueOps) && cap(b.buf) == batchBytes {
 			return len(src), nil
 		}
 		if b.n == len(b.ops) {
@@ -63,6 +68,9 @@ func (b *Batch) decode(src []byte) (left int, err error) {
 		}
 		if op := &b.ops[b.n]; op.Kind.Has(KeepsInput) && 2*len(op.Args[0]) > max(cap(b.buf), 2*batchBytes) {
 			op.Owned = true // Reset leaves the bytes to it
+		}
+		if b.ops[b.n].Kind == StreamDue {
+			b.due++
 		}
 		b.n++
 		src = rest
@@ -83,6 +91,7 @@ func (b *Batch) Reset() {
 		b.buf = nil
 	}
 	b.buf, b.n, b.frames = b.buf[:0], 0, b.frames[:0]
+	b.due = 0
 }
 
 // ReplayBatch applies the ops of a batch as Replay does. At an error it returns the index of the frame.
