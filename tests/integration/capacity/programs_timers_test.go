@@ -12,6 +12,10 @@ import (
 // timerSeconds is the duration of the timers in timerKinds.
 const timerSeconds = 4
 
+// maxScheduled bounds the streams with a schedule. A shard refuses more than 10,000, and the runs of
+// half as many already keep a small machine busy.
+const maxScheduled = 5000
+
 // timerKind is timed work that makes a stream, or another one, grow without a command.
 type timerKind struct {
 	name    string
@@ -56,6 +60,9 @@ func (s timersStep) String() string {
 }
 
 func (s timersStep) play(r *programRun) error {
+	if s.name == "schedule" {
+		s.streams = min(s.streams, maxScheduled)
+	}
 	before, err := r.digest()
 	if err != nil {
 		return err
