@@ -91,6 +91,11 @@ func (tw *timedWork) keysBehind(u *catchUp, spec *command.Spec, args [][]byte) b
 func (tw *timedWork) streamBehind(u *catchUp, spec *command.Spec, key []byte) bool {
 	m := u.shard.Machine
 	o := m.StreamAt(u.db, key)
+	// Monitoring may read every stream, and the dead letters of them all would not fit.
+	reads := spec.Flags&command.ReadOnly != 0
+	if reads && tw.memory.Critical() && streams.Expires(o, tw.clock.nowMS) && tw.awaitsClient(u.shard, u.db, key) {
+		return false
+	}
 	behindMS, behind := streams.BehindMS(o, tw.clock.nowMS)
 	lateMS := max(behindMS, u.waitedMS)
 	if lateMS >= remedyWaitMS && isRemedy(spec, o, tw.clock.nowMS) {

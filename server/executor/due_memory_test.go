@@ -96,6 +96,7 @@ func TestTimersThatAddWaitForClients(t *testing.T) {
 		t.Error("the loop spins while the timers wait")
 	}
 	r.talk("a: XLEN asked\na< :1")
+	r.talk("a: XLEN letters\na< :1") // monitoring makes no dead letters
 
 	r.ex.Memory().HeedMajorities(nil)
 	r.tick(500)
