@@ -147,7 +147,8 @@ func (tw *timedWork) awaitsClient(sh *shard.Shard, db int, key []byte) bool {
 		return false
 	}
 	o, nowMS := sh.Machine.StreamAt(db, key), tw.clock.nowMS
-	if o == nil || streams.DueOnDisk(o, nowMS) || !streams.DueAdds(o, nowMS) {
+	// Readers wait for the end of an expiry that has begun, and not all of them are blocked.
+	if o == nil || o.Expiring || streams.DueOnDisk(o, nowMS) || !streams.DueAdds(o, nowMS) {
 		return false
 	}
 	tw.meter.Spend(skipSteps)
