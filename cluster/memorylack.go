@@ -79,7 +79,7 @@ func (s *bundledShard) mayFit() bool {
 	n := s.node
 	placed := n.host.committed.Load().shard(s.id)
 	return placed == nil || !slices.ContainsFunc(placed.Replicas, func(id string) bool {
-		return n.alive(id) && tooSmall(int(s.id)-shardGroup, *n.room.Load(), n.watch.said(id).Room)
+		return n.alive(id) && tooSmall(int(s.id)-shardGroup, *n.capacity.Load(), n.watch.said(id).Room)
 	})
 }
 

@@ -239,7 +239,7 @@ type Node struct {
 	invited     chan string  // addresses of nodes that this one is asked to join
 
 	openedAt    time.Time
-	room        atomic.Pointer[facts.Room] // see SetRoom
+	capacity    atomic.Pointer[facts.Room] // see SetRoom
 	formerNodes []Member                   // the members according to this node's disk; openGroups'
 
 	// By group. An element is set before that of groups, and may be read once the group is open.

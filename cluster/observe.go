@@ -8,7 +8,7 @@ import (
 
 // SetRoom sets the capacity and the usage of this node. The cluster moves replicas to the node only
 // if they fit.
-func (n *Node) SetRoom(room facts.Room) { n.room.Store(&room) }
+func (n *Node) SetRoom(room facts.Room) { n.capacity.Store(&room) }
 
 // plan returns a planner for a state and for what this node observes now.
 func (n *Node) plan(s *metaState) *planner {
@@ -27,13 +27,13 @@ func (n *Node) plan(s *metaState) *planner {
 
 func (n *Node) observe(id string) observedNode {
 	if id == n.identity.NodeID {
-		return observedNode{alive: true, upFor: time.Since(n.openedAt), full: n.noRoom() || n.diskReady() != nil, room: *n.room.Load()}
+		return observedNode{alive: true, upFor: time.Since(n.openedAt), full: n.noRoom() || n.diskReady() != nil, capacity: *n.capacity.Load()}
 	}
 	w := &n.watch
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if p := w.peers[id]; p != nil && time.Since(p.heardAt) < suspectAfter {
-		return observedNode{alive: true, upFor: time.Since(p.upSince), full: p.status.NoRoom || p.status.Full, room: p.status.Room}
+		return observedNode{alive: true, upFor: time.Since(p.upSince), full: p.status.NoRoom || p.status.Full, capacity: p.status.Room}
 	}
 	if silence := w.silence(id); silence >= failedAfter {
 		return observedNode{downFor: silence}

@@ -43,7 +43,7 @@ type observedNode struct {
 	alive          bool
 	upFor, downFor time.Duration
 	full           bool // its disk takes no more
-	room           facts.Room
+	capacity       facts.Room
 	impaired       bool // its disk or network is slow
 }
 
@@ -70,7 +70,7 @@ func newPlanner(s *metaState, seen observed) *planner {
 		sizes: map[uint16]facts.Size{}, load: map[string]int{}, used: map[string]facts.Size{},
 	}
 	for _, node := range seen.nodes {
-		for at, size := range node.room.Shards {
+		for at, size := range node.capacity.Shards {
 			group := uint16(shardGroup + at)
 			p.sizes[group] = facts.Size{Memory: max(p.sizes[group].Memory, size.Memory), Disk: max(p.sizes[group].Disk, size.Disk)}
 		}
@@ -231,7 +231,7 @@ func (p *planner) fits(sh *Placement, id string) bool {
 	node, size, used := p.nodes[id], p.sizes[sh.Group], p.used[id]
 	within := func(size, used, limit int64) bool { return size == 0 || limit == 0 || used+size <= limit-limit/10 }
 	return p.votes(sh, id) ||
-		!node.full && within(size.Memory, used.Memory, node.room.Max.Memory) && within(size.Disk, used.Disk, node.room.Max.Disk)
+		!node.full && within(size.Memory, used.Memory, node.capacity.Max.Memory) && within(size.Disk, used.Disk, node.capacity.Max.Disk)
 }
 
 func (p *planner) add(sh *Placement, id string) {

@@ -138,7 +138,7 @@ func (p *planner) unbalanced() error {
 		}
 	}
 	for id, node := range p.nodes {
-		node.full, node.room = false, facts.Room{}
+		node.full, node.capacity = false, facts.Room{}
 		p.nodes[id] = node
 	}
 	for _, sh := range p.rebalance() {

@@ -153,7 +153,7 @@ func (n *Node) status() nodeStatus {
 	s.Full = s.Vitals.DiskWait >= stalledAfter || n.diskReady() != nil
 	s.LeaderZone = n.options.LeaderZone()
 	s.Users = n.ownUsers()
-	s.Room = *n.room.Load()
+	s.Room = *n.capacity.Load()
 	for id := range n.ids() {
 		s.Groups = append(s.Groups, n.groupState(uint16(id)))
 	}

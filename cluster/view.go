@@ -143,7 +143,7 @@ func (n *Node) look() *View {
 			nv.Crowded = n.crowded()
 			nv.Users = n.ownUsers()
 			nv.SyncTime = own.Sync.Median
-			nv.Room = *n.room.Load()
+			nv.Room = *n.capacity.Load()
 			nv.Probation = own.Probation
 			nv.DiskLost = own.DiskLost
 			nv.LeaderZone = leaderZone

@@ -37,7 +37,7 @@ func zoned(id string) Member {
 
 func TestRepairPlacement(t *testing.T) {
 	up := func(limit facts.Size) observedNode {
-		return observedNode{alive: true, upFor: time.Hour, room: facts.Room{Max: limit}}
+		return observedNode{alive: true, upFor: time.Hour, capacity: facts.Room{Max: limit}}
 	}
 	for _, test := range []struct {
 		name  string
@@ -58,7 +58,7 @@ func TestRepairPlacement(t *testing.T) {
 		s.Shards = append(s.Shards, Placement{Group: 2, Replicas: s.Shards[0].Replicas},
 			Placement{Group: 3, Replicas: s.Shards[0].Replicas})
 		seen, size := settled(s, but("x1")), facts.Size{Memory: 100, Disk: 1000}
-		seen.nodes["x2"], seen.nodes["y1"] = test.x2, observedNode{alive: true, room: facts.Room{Shards: []facts.Size{size, size}}}
+		seen.nodes["x2"], seen.nodes["y1"] = test.x2, observedNode{alive: true, capacity: facts.Room{Shards: []facts.Size{size, size}}}
 		seen.voters[3] = nil // without a leader there is nothing to copy from
 		moves := newPlanner(s, seen).due(test.after)
 		if len(moves) != test.want ||

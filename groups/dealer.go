@@ -274,8 +274,8 @@ func (d *Dealer) seekTurns() {
 		d.expected = 0
 		return
 	}
-	var room [stream.SeekerIDs]stream.ID
-	ids := d.f.NextTurns(room[:min(d.expected, stream.SeekerIDs)])
+	var buf [stream.SeekerIDs]stream.ID
+	ids := d.f.NextTurns(buf[:min(d.expected, stream.SeekerIDs)])
 	d.expected -= max(int64(len(ids)), 1)
 	d.seeker.Find(d.s, ids)
 }

@@ -55,8 +55,8 @@ func (f *File) keepElements(left *uint64, element []field) (n uint64) {
 // counted ends a value of n elements that keepElements has begun. It puts front and n before the
 // elements.
 func (in *input) counted(front []byte, n uint64) []byte {
-	var room [frontBytes]byte
-	head := appendLength(append(room[:0], front...), n)
+	var buf [frontBytes]byte
+	head := appendLength(append(buf[:0], front...), n)
 	value := in.kept()[frontBytes-len(head):]
 	copy(value, head)
 	return value

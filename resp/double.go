@@ -26,8 +26,8 @@ func AppendDouble(b []byte, f float64) []byte {
 	if f < 0 {
 		b, f, maxDigits = append(b, '-'), -f, 17
 	}
-	var room [32]byte
-	digits, zeros := digitsOf(room[:0], f)
+	var buf [32]byte
+	digits, zeros := digitsOf(buf[:0], f)
 	return appendDigits(b, digits, zeros, maxDigits)
 }
 

@@ -298,7 +298,7 @@ func (m *member) publish() {
 		ex.SetTopology(t)
 	}
 	ex.EndBatch()
-	m.exchangeRoom(t)
+	m.exchangeCapacities(t)
 	ex.Unlock()
 	m.node.SetTLSPort(m.server.settings.AnnounceTLSPort())
 }

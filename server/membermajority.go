@@ -9,12 +9,12 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// exchangeRoom tells the cluster the room of this node, and the memory watch that of the followers.
+// exchangeCapacities tells the cluster that of this node, and the memory watch those of the followers.
 // The caller holds the executor's lock.
-func (m *member) exchangeRoom(t *session.Topology) {
+func (m *member) exchangeCapacities(t *session.Topology) {
 	memory := m.server.executor.Memory()
 	budget := memory.OwnBudget()
-	own := measureRoom(m.session, budget.DataBytes())
+	own := measureCapacity(m.session, budget.DataBytes())
 	own.MemoryLimit = budget.Limit
 	m.node.SetRoom(own)
 	limits := map[*machine.Machine]int64{}

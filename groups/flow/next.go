@@ -131,14 +131,14 @@ func (s *State) Next() (c Choice, ok bool) {
 	return c, true
 }
 
-// NextTurns fills room with the first unread entries of the keys whose turns come next, and returns
-// the part that it has filled. The length of room is at most stream.SeekerIDs. The keys must take
+// NextTurns fills buf with the first unread entries of the keys whose turns come next, and returns
+// the part that it has filled. The length of buf is at most stream.SeekerIDs. The keys must take
 // turns.
-func (s *State) NextTurns(room []stream.ID) []stream.ID {
+func (s *State) NextTurns(buf []stream.ID) []stream.ID {
 	var heads [stream.SeekerIDs]uint64
 	n := 0
 	btrees.MapOf(&s.ready).Scan(func(rank uint64, _ struct{}) bool {
-		if n == len(room) {
+		if n == len(buf) {
 			return false
 		}
 		heads[n] = s.keys.get(keyNumber(rank % (1 << numberBits))).head
@@ -148,8 +148,8 @@ func (s *State) NextTurns(room []stream.ID) []stream.ID {
 		n++
 		return true
 	})
-	s.unread.getAll(heads[:n], room)
-	return room[:n]
+	s.unread.getAll(heads[:n], buf)
+	return buf[:n]
 }
 
 // whoseTurn returns the key to serve next. rank is the first item of s.ready.

@@ -151,9 +151,9 @@ func (x *Index[T]) evaluate(owners []T, b *bucket[T], m *Matcher, e field.Entry)
 	return owners
 }
 
-// shortest writes n into room, so that equal numbers have the same text.
-func shortest(room []byte, n decimal.Number) []byte {
-	text := n.Append(room[:0])
+// shortest writes n into buf, so that equal numbers have the same text.
+func shortest(buf []byte, n decimal.Number) []byte {
+	text := n.Append(buf[:0])
 	if bytes.IndexByte(text, '.') < 0 {
 		return text
 	}

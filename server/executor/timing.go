@@ -223,8 +223,8 @@ func (t *timing) feedMonitors(s *session.Session, spec *command.Spec, args [][]b
 	if len(t.node.Monitors.All()) == 0 || s.Unseen {
 		return
 	}
-	var room [8][]byte
-	t.node.FeedMonitors(s, spec.Redacted(args, room[:0]), t.clock.batchStart.Add(t.clock.lastMono).UnixMicro())
+	var buf [8][]byte
+	t.node.FeedMonitors(s, spec.Redacted(args, buf[:0]), t.clock.batchStart.Add(t.clock.lastMono).UnixMicro())
 }
 
 // examineLater prepares the slow log entry of a command that waits for data or replicas. The entry

@@ -209,12 +209,12 @@ func (p *Pieces) Keep() {
 	for _, arg := range op.Args {
 		size += len(arg)
 	}
-	room := make([]byte, 0, size)
+	buf := make([]byte, 0, size)
 	own := func(text *[]byte) {
 		if *text != nil {
-			at := len(room)
-			room = append(room, *text...)
-			*text = room[at:len(room):len(room)]
+			at := len(buf)
+			buf = append(buf, *text...)
+			*text = buf[at:len(buf):len(buf)]
 		}
 	}
 	own(&op.Key)

@@ -10,7 +10,7 @@ type Restorer struct {
 	params  *Params // copy of the machine's Params; the drafts are useless if those change
 	decoder rdb.Decoder
 	scratch Object
-	room    []byte // the last packed value
+	buf     []byte // the last packed value
 }
 
 // NewRestorer returns a Restorer for the ops of m.
@@ -35,8 +35,8 @@ func (p *prepacked) AppendPacked(dst []byte) []byte { return append(dst, p.text.
 // op has JOIN. Call Keep before the next call.
 func (r *Restorer) Draft(payload []byte, joins bool) (d Draft) {
 	if o := &r.scratch; !joins && loadSmall(o, payload, &r.decoder, r.params) && o.Items.PackedBytes() > 0 {
-		r.room = o.Items.AppendPacked(r.room[:0])
-		return Draft{small: prepacked{params: r.params, kind: o.kind, text: r.room}}
+		r.buf = o.Items.AppendPacked(r.buf[:0])
+		return Draft{small: prepacked{params: r.params, kind: o.kind, text: r.buf}}
 	}
 	if joins && rdb.IsCollection(payload) { // the draft would refer to the payload
 		payload = append([]byte(nil), payload...)

@@ -188,14 +188,14 @@ func (m *Machine) sortItems(op *Op, how *sortSpec, items Collection) (all []sort
 
 // copied returns copies of n elements.
 func copied(elements iter.Seq[[]byte], n int) []sortable {
-	room, all := []byte{}, make([]sortable, 0, n) // no text is nil
+	buf, all := []byte{}, make([]sortable, 0, n) // no text is nil
 	for text := range elements {
-		if len(text) > cap(room)-len(room) {
-			room = make([]byte, 0, max(len(text), 64<<10))
+		if len(text) > cap(buf)-len(buf) {
+			buf = make([]byte, 0, max(len(text), 64<<10))
 		}
-		from := len(room)
-		room = append(room, text...)
-		all = append(all, sortable{text: room[from:len(room):len(room)]})
+		from := len(buf)
+		buf = append(buf, text...)
+		all = append(all, sortable{text: buf[from:len(buf):len(buf)]})
 	}
 	return all
 }

@@ -33,14 +33,14 @@ func (r *QueueRoom) Copy(args [][]byte) [][]byte {
 	return kept
 }
 
-// cut returns the next n elements of room, or new ones if room has too few left.
-func cut[T any](room []T, used *int, n int) []T {
+// cut returns the next n elements of buf, or new ones if buf has too few left.
+func cut[T any](buf []T, used *int, n int) []T {
 	from := *used
-	if n > len(room)-from {
+	if n > len(buf)-from {
 		return make([]T, n)
 	}
 	*used += n
-	return room[from:*used:*used]
+	return buf[from:*used:*used]
 }
 
 // Reset makes the room free for another transaction.

@@ -220,8 +220,8 @@ func (t *T) SetDeadline(field []byte, ms int64) {
 	if next == 0 {
 		return
 	}
-	var room [256]byte
-	e, _ := read(append(room[:0], t.small[at:next]...), 0, true)
+	var buf [256]byte
+	e, _ := read(append(buf[:0], t.small[at:next]...), 0, true)
 	e.deadlineMS = ms
 	t.cut(at, next)
 	to := len(t.small)

@@ -40,13 +40,13 @@ func newPipe(ctx context.Context) *pipe {
 }
 
 func (p *pipe) Write(b []byte) (int, error) {
-	var room []byte
+	var buf []byte
 	select {
-	case room = <-p.spare:
+	case buf = <-p.spare:
 	default:
 	}
 	select {
-	case p.pieces <- append(room[:0], b...):
+	case p.pieces <- append(buf[:0], b...):
 		p.written += int64(len(b))
 		return len(b), nil
 	case <-p.ctx.Done():

@@ -93,8 +93,8 @@ func raiseSparse(b []byte, index int, value uint8, p runStart) (_ []byte, fits b
 		return b, false
 	}
 	r := runAt(b, p.at)
-	var room [5]byte
-	parts := appendRun(room[:0], r.value, index-p.first)
+	var buf [5]byte
+	parts := appendRun(buf[:0], r.value, index-p.first)
 	parts = appendRun(parts, value, 1)
 	parts = appendRun(parts, r.value, p.first+r.n-1-index)
 	if len(parts) > r.size && len(b)+len(parts)-r.size > maxSparse {

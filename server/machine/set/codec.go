@@ -103,7 +103,7 @@ func DecodeFrom(r io.Reader) (*Set, error) {
 type decoder struct {
 	in      *packed.Reader
 	form    form
-	room    []byte
+	buf     []byte
 	b       []byte // the unread part of the section
 	begun   bool   // a member of the section was read
 	numbers []int64
@@ -119,8 +119,8 @@ type decoder struct {
 func (d *decoder) section() {
 	var size [4]byte
 	d.in.Full(size[:])
-	d.room = d.in.Append(d.room[:0], uint64(binary.LittleEndian.Uint32(size[:])))
-	d.b, d.begun = d.room, false
+	d.buf = d.in.Append(d.buf[:0], uint64(binary.LittleEndian.Uint32(size[:])))
+	d.b, d.begun = d.buf, false
 }
 
 // member reads a member from the section.

@@ -18,7 +18,7 @@ type Cursor struct {
 	at   int
 	leaf *node // for formMany
 	text []byte
-	room [20]byte // for the text of an integer
+	buf  [20]byte // for the text of an integer
 }
 
 // Members returns a cursor positioned before the first member.
@@ -68,7 +68,7 @@ func (c *Cursor) Next() bool {
 // Text returns the current member. It is valid until Next is called again.
 func (c *Cursor) Text() []byte {
 	if c.s.form == formInts {
-		return strconv.AppendInt(c.room[:0], c.number(), 10)
+		return strconv.AppendInt(c.buf[:0], c.number(), 10)
 	}
 	return c.text
 }

@@ -53,8 +53,8 @@ func (f *entryForm) put(w *resp.Writer, c *stream.Cursor, idleMS, count int64) {
 		w.Int(count)
 	}
 	if f.hasReceipt() {
-		var room [maxReceiptSize]byte
+		var buf [maxReceiptSize]byte
 		w.Int(oneMore(count))
-		w.Bulk(f.receipt.Append(room[:0]))
+		w.Bulk(f.receipt.Append(buf[:0]))
 	}
 }

@@ -105,9 +105,9 @@ func countFields(words [][]byte) (n int, end int64) {
 
 // putField writes an integer into the string o, which is long enough.
 func putField(m *machine.Machine, op *machine.Op, o *machine.Object, f *bitmap.Field, value int64) {
-	var room [9]byte // 64 bits that begin in the middle of a byte
+	var buf [9]byte // 64 bits that begin in the middle of a byte
 	first := int(f.At >> 3)
-	changed := append(room[:0], o.Text()[first:(f.End()+7)>>3]...)
+	changed := append(buf[:0], o.Text()[first:(f.End()+7)>>3]...)
 	f.Type.Put(changed, f.At&7, value)
 	m.WriteText(op, o, first, changed, formEdited)
 }

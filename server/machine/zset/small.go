@@ -37,12 +37,12 @@ func smallPair(text []byte) (score float64, member []byte) {
 }
 
 func appendSmall(b []byte, score float64, member []byte) []byte {
-	var room [roomBytes]byte
-	return packed.Append(b, smallText(room[:0], score, member))
+	var buf [bufBytes]byte
+	return packed.Append(b, smallText(buf[:0], score, member))
 }
 
-// roomBytes is enough for most elements, so that they can be built on the stack.
-const roomBytes = 128
+// bufBytes is enough for most elements, so that they can be built on the stack.
+const bufBytes = 128
 
 // smallText appends an element to text, which must be empty.
 func smallText(text []byte, score float64, member []byte) []byte {
@@ -93,8 +93,8 @@ func (t *T) setSmall(p Place, member []byte, score float64) {
 		}
 		at = next
 	}
-	var room [roomBytes]byte
-	t.small = packed.Insert(t.small, at, smallText(room[:0], score, member))
+	var buf [bufBytes]byte
+	t.small = packed.Insert(t.small, at, smallText(buf[:0], score, member))
 }
 
 func (t *T) deleteSmall(at int) {

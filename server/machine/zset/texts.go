@@ -22,7 +22,7 @@ import (
 type texts struct {
 	epoch  uint64
 	pages  []*page
-	room   [classes]uint32 // for each size, the first page with a free slot
+	vacant [classes]uint32 // for each size, the first page with a free slot
 	used   int64           // bytes of used slots
 	bytes  int64           // memory of the pages
 	shared bool            // another set shares the slice `pages`
@@ -94,21 +94,21 @@ func (x *texts) own(number uint32) *page {
 func (x *texts) add(score float64, text []byte) (id uint32) {
 	need := scoreBytes + packed.UvarintSize(uint64(len(text))) + len(text)
 	class, size := classOf(need)
-	if x.room[class] == 0 {
+	if x.vacant[class] == 0 {
 		if x.shared {
 			x.pages, x.shared = slices.Clone(x.pages), false
 		}
 		x.pages = append(x.pages, &page{epoch: x.epoch})
-		x.room[class] = uint32(len(x.pages))
+		x.vacant[class] = uint32(len(x.pages))
 	}
-	number := x.room[class] - 1
+	number := x.vacant[class] - 1
 	p := x.own(number)
 	if p.live == 0 {
 		p.size = size
 	}
 	slot := x.take(p)
 	if p.full() {
-		x.room[class], p.next = p.next, 0
+		x.vacant[class], p.next = p.next, 0
 	}
 	x.used += int64(size)
 	b := p.b[slot*size:]
@@ -142,7 +142,7 @@ func (x *texts) remove(id uint32) {
 	x.used -= int64(p.size)
 	if p.full() {
 		class, _ := classOf(p.size)
-		p.next, x.room[class] = x.room[class], number+1
+		p.next, x.vacant[class] = x.vacant[class], number+1
 	}
 	p.live--
 	if p.live == 0 {

@@ -15,8 +15,8 @@ func AppendNumber(b []byte, f float64) []byte { return AppendRounded(b, f, 14) }
 
 // Format returns the text of a number. It is valid until Reset.
 func (L *State) Format(f float64) Value {
-	var room [32]byte
-	return L.Copy(AppendNumber(room[:0], f))
+	var buf [32]byte
+	return L.Copy(AppendNumber(buf[:0], f))
 }
 
 // AppendRounded writes a number with as many digits, as C's %g does with a precision.

@@ -59,8 +59,8 @@ func (e *Entry) Field(name string, _ *field.Room) ([]byte, bool) {
 // exactID parses an id in the form that a server writes, which a month such as 2026-01 lacks.
 func exactID(text []byte) (stream.ID, bool) {
 	id, ok := stream.ParseID(text, 0)
-	var room [48]byte
-	return id, ok && !id.IsZero() && string(id.Append(room[:0])) == string(text)
+	var buf [48]byte
+	return id, ok && !id.IsZero() && string(id.Append(buf[:0])) == string(text)
 }
 
 // excerpt quotes the beginning of a text for a message.

@@ -22,7 +22,7 @@ func (w *writer) encode(items []item, first int64) []byte {
 		command, words = appendBulk(appendBulk(command, "DELAY"), w.options.Delay), 4
 	}
 	var head []byte
-	var room [48]byte
+	var buf [48]byte
 	remembered := max(1, int(w.facts.number("idmp-maxsize")))
 	for i := range items {
 		it := &items[i]
@@ -34,7 +34,7 @@ func (w *writer) encode(items []item, first int64) []byte {
 				head = appendBulk(head, w.producer+strconv.Itoa(i/remembered))
 			}
 			b = append(appendLength(b, '*', words+4+it.words), head...)
-			b = appendBulk(appendBulk(b, strconv.AppendInt(room[:0], first+int64(i), 32)), "*")
+			b = appendBulk(appendBulk(b, strconv.AppendInt(buf[:0], first+int64(i), 32)), "*")
 		}
 		b = append(b, it.fields...)
 	}
@@ -110,9 +110,9 @@ func (w *writer) readResults(n int) error {
 // readQueued reads the replies to a transaction of n commands, up to the first result.
 func (w *writer) readQueued(n int) error {
 	var refused error
-	room := make([]byte, 0, 16)
+	buf := make([]byte, 0, 16)
 	for i := range 1 + n {
-		switch _, _, err := w.Client.Next(room); {
+		switch _, _, err := w.Client.Next(buf); {
 		case err == nil:
 		case i == 0 && !connect.Retryable(err):
 			return errors.Join(errUnexpected, err) // the commands run without a transaction
@@ -122,7 +122,7 @@ func (w *writer) readQueued(n int) error {
 			refused = err
 		}
 	}
-	_, results, err := w.Client.Next(room)
+	_, results, err := w.Client.Next(buf)
 	switch {
 	case err == nil && results != n:
 		return errUnexpected

@@ -5,10 +5,10 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// measureRoom estimates the capacity of a node, and the size of its shards. The disk counts only
+// measureCapacity estimates the capacity of a node, and the size of its shards. The disk counts only
 // with stream-memory, because otherwise the memory bounds the data. The caller holds the executor's
 // lock.
-func measureRoom(n *session.Node, maxMemory int64) facts.Room {
+func measureCapacity(n *session.Node, maxMemory int64) facts.Room {
 	room := facts.Room{Max: facts.Size{Memory: maxMemory}}
 	spills := n.Settings.StreamMemory() != 0
 	var disk session.DiskStatus
