@@ -181,7 +181,12 @@ func (r *programRun) restart() (err error) {
 	return err
 }
 
+// restartWithSameData first closes the connections of the steps. Beside their state a server may
+// collect garbage for each command of a digest, which would take many minutes.
 func (r *programRun) restartWithSameData() error {
+	for _, conn := range r.conns[1:] {
+		_ = conn.Close()
+	}
 	before, err := r.digest()
 	if err != nil {
 		return err
