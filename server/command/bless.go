@@ -93,7 +93,7 @@ func parseBlessScan(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok {
 		return notBlocking, errInvalidCursor
 	}
-	op.N[machine.ScanCursor], op.N[machine.ScanCount] = int64(at), defaultBlessCount
+	op.N[machine.ScanCursor], op.N[machine.ScanCount] = keyCursor(at), defaultBlessCount
 	counted := len(args) == 6 && resp.Is(args[4], "COUNT")
 	if !resp.Is(args[3], "NO-EVICT") || len(args) > 4 && !counted {
 		return notBlocking, resp.ErrSyntax

@@ -202,7 +202,7 @@ func parseScan(args [][]byte, op *machine.Op) (int64, error) {
 	if !ok {
 		return notBlocking, errInvalidCursor
 	}
-	op.N[machine.ScanCursor], op.N[machine.ScanCount] = int64(at), defaultScanCount
+	op.N[machine.ScanCursor], op.N[machine.ScanCount] = keyCursor(at), defaultScanCount
 	var pattern, kind []byte
 	for c := ReadArgs(args, 2); c.More(); {
 		var err error
@@ -365,4 +365,13 @@ func flushParser(kind machine.Kind) parser {
 		}
 		return notBlocking, nil
 	}
+}
+
+// keyCursor returns a cursor of SCAN, which has 32 bits of a hash beside its tags. A longer one is from
+// an earlier release, and begins the scan again.
+func keyCursor(at uint64) int64 {
+	if at >= (machine.ScanTags+1)<<32 {
+		return 0
+	}
+	return int64(at)
 }

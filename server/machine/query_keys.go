@@ -78,6 +78,10 @@ func (m *Machine) MatchKeys(op *Op, w *resp.Writer, nowMS int64) (n int) {
 // cursor is of.
 const ScanTags = 1<<6 - 1
 
+// scanShift drops the lower half of a hash, which is 0, but for the bits of ScanTags. Many clients
+// keep a cursor in a float, or in a signed number.
+const scanShift = 32 - 6
+
 // queryScan is SCAN and BLESS SCAN: the cursor is a lower bound of hashes.
 func (m *Machine) queryScan(op *Op, w *resp.Writer) Result {
 	var pattern, kind []byte
@@ -98,12 +102,13 @@ func (m *Machine) queryScan(op *Op, w *resp.Writer) Result {
 			found = append(found, o)
 		}
 	}
-	var next uint64
+	next := uint64(op.N[ScanCursor]&^ScanTags) << scanShift
 	if d := m.dbs[op.DB]; op.Flags&ScanBlessed != 0 {
-		next = m.walkBlessed(d, uint64(op.N[ScanCursor]), count, visit)
+		next = m.walkBlessed(d, next, count, visit)
 	} else {
-		next = d.keys.walk(uint64(op.N[ScanCursor]), count, visit)
+		next = d.keys.walk(next, count, visit)
 	}
+	next = (next + 1<<32 - 1) >> 32 << 32 >> scanShift // the next hash that a key can have
 	if next == 0 {
 		next = uint64(op.N[ScanEndCursor])
 	} else {

@@ -194,6 +194,9 @@ func (t *T) Before(text []byte, or bool) int {
 	return x.texts.rank(x.byScore, keyOf(x.texts.score(x.byScore.at(0))), text, or)
 }
 
+// cursorShift shortens a hash to a cursor. Many clients keep that in a float, or in a signed number.
+const cursorShift = 24
+
 // Scan calls visit for about count members that the scan has not visited yet. A scan starts with
 // cursor 0. Scan returns the next cursor, or 0 after the last member. A member that exists
 // throughout the scan is always visited. Small sets are visited whole.
@@ -205,12 +208,16 @@ func (t *T) Scan(cursor uint64, count int, visit func(member []byte, score float
 		return 0
 	}
 	x := t.large
-	at, hash := x.texts.rank(x.byHash, cursor, nil, false), uint64(0)
+	if cursor>>(64-cursorShift) != 0 {
+		cursor = 0 // it is from an earlier release
+	}
+	at, hash := x.texts.rank(x.byHash, cursor<<cursorShift, nil, false), uint64(0)
 	for w := (walker{root: x.byHash, at: at, left: t.n - at}); w.next(); count-- {
-		if w.item.key() != hash && count <= 0 {
-			return w.item.key()
+		next = w.item.key() >> cursorShift
+		if next != hash && count <= 0 {
+			return next
 		}
-		hash = w.item.key()
+		hash = next
 		visit(x.texts.text(w.item.id), x.texts.score(w.item.id))
 	}
 	return 0
