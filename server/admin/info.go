@@ -37,7 +37,7 @@ func infoSections() []infoSection {
 		{"Commandstats", false, infoCommands},
 		{"Errorstats", true, func(r *infoReport) {
 			for _, e := range r.node.Stats.Errors() {
-				r.line("errorstat_"+e.Code, "count=%d", e.Count)
+				r.line("errorstat_"+safeInName.Replace(e.Code), "count=%d", e.Count)
 			}
 		}},
 		{"Latencystats", false, infoLatency},
@@ -478,3 +478,6 @@ func infoKeyspace(r *infoReport) {
 		}
 	}
 }
+
+// safeInName replaces the characters that would end the name of a field, as Redis does.
+var safeInName = strings.NewReplacer(":", "_", "#", "_")
