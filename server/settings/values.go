@@ -254,7 +254,7 @@ func (r *Row) percents(value string) (string, error) {
 const (
 	allEvents   = "g$lshzxetdab"
 	eventOrder  = allEvents + "n"
-	eventOthers = "KEmocSTIV"
+	eventOthers = "KEmocSTIVw"
 )
 
 func parseEvents(s string) (events [256]bool, ok bool) {

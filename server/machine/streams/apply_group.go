@@ -167,7 +167,8 @@ func applyXGroupDelConsumer(m *machine.Machine, op *machine.Op, w *resp.Writer) 
 	}
 	g = changeGroup(m, o, op.Group)
 	released := int64(0)
-	if l, c := lifeIn(m, op, op.Key, o, g), g.Consumer(op.Consumer); g.IsSingle(c) {
+	l := lifeIn(m, op, op.Key, o, g)
+	if c := g.Consumer(op.Consumer); g.IsSingle(c) {
 		released = g.ReleaseOwned(c, g.FirstDue(op.AtMS), func() bool { return false })
 	} else if l.retries() {
 		released = g.ReleaseOwned(c, op.AtMS, func() bool { return op.Improved(machine.Strict, 3) })
@@ -175,6 +176,7 @@ func applyXGroupDelConsumer(m *machine.Machine, op *machine.Op, w *resp.Writer) 
 		released = g.ReleaseOwned(c, groups.ReturnedMS, func() bool { return false })
 	}
 	if released > 0 {
+		l.announceRetry()
 		m.Changed(op.DB, op.Key, machine.Ready)
 	}
 	dropped, _ := g.DeleteConsumer(op.Consumer)
@@ -317,6 +319,7 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 	w.Int(nacked)
 	if nacked > 0 {
 		asked(m, o, g)
+		l.announceRetry()
 		m.Changed(op.DB, op.Key, machine.Ready)
 	}
 	return changedIf(nacked > 0)

@@ -59,8 +59,7 @@ func applyStreamDue(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		}
 		failed := l.timeouts(limit - n)
 		failed += l.unstick(limit - n - failed)
-		due, waits := l.g.FirstRetry()
-		ready = ready || failed > 0 || waits && due <= op.AtMS
+		ready = l.announceRetry() || failed > 0 || ready
 		changed = l.removeStale() || changed
 		before := m.Spent()
 		changed = l.catchUp(&steps) || changed

@@ -130,6 +130,7 @@ func applyXDelivery(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		return machine.Changed | machine.Quiet
 	}
 	if mode != machine.DeliveryAck {
+		l.announceRetry()
 		m.Changed(op.DB, op.Key, machine.Ready)
 	}
 	return machine.Changed

@@ -199,6 +199,7 @@ func redriveBack(m *machine.Machine, op *machine.Op, from *machine.Object, lette
 	if anew { // trim only now, so that the limits see that the group needs the entry
 		trimAdded(m, op, letter.stream, o, nil)
 	}
+	l.announceRetry()
 	m.Changed(op.DB, letter.stream, machine.Ready)
 	return id
 }

@@ -61,6 +61,16 @@ func (l *lifeOf) requeue(id stream.ID, count int64) {
 	}
 }
 
+// announceRetry raises an event if a retry is due, for clients that cannot block.
+func (l *lifeOf) announceRetry() (due bool) {
+	dueMS, waits := l.g.FirstRetry()
+	if !waits || dueMS > l.op.AtMS {
+		return false
+	}
+	l.m.Event(l.op.DB, 'w', "xretry", l.key)
+	return true
+}
+
 // waits reports whether p must not be delivered yet.
 func (l *lifeOf) waits(p *groups.Pending) bool {
 	return p.Retry && (p.SinceMS > l.op.AtMS || p.Stuck != 0)
