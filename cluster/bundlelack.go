@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -122,7 +123,10 @@ func (s *bundledShard) ensureBundle(name bundles.Name) bool {
 // win an election, because it may be the only live one with the newest entries.
 func (s *bundledShard) yield() {
 	r := s.group.Raft()
-	for _, sv := range r.GetConfiguration().Configuration().Servers {
+	better := successorOrder(s.node, s.id, configuredServers(r))
+	servers := slices.SortedStableFunc(slices.Values(r.GetConfiguration().Configuration().Servers),
+		func(a, b raft.Server) int { return better(string(a.ID), string(b.ID)) })
+	for _, sv := range servers {
 		synced, _ := s.transport.Copied(sv.ID, r.CurrentTerm())
 		if sv.Suffrage != raft.Voter || synced < r.CommitIndex() || s.reportedBy(string(sv.ID)).Applied == 0 {
 			continue

@@ -50,8 +50,11 @@ func (a *absence) newer(b *absence) bool {
 
 // before tells whether who says a shall stand rather than who says b, both of whose logs are as new.
 func (a *absence) before(b *absence, id, other string) bool {
-	return cmp.Or(trueFirst(a.Ready, b.Ready), trueFirst(a.Preferred, b.Preferred), cmp.Compare(id, other)) < 0
+	return cmp.Or(a.standing().compare(b.standing()), cmp.Compare(id, other)) < 0
 }
+
+// standing has only what the voter has said, because all voters must come to the same result.
+func (a *absence) standing() standing { return standing{probation: !a.Ready, preferred: a.Preferred} }
 
 // successor returns which of the voters stands for election, by what they have said. Of those from whom the leader is gone it is the one with the newest
 // log; of equal ones, one that is ready, then a preferred one, and then the first by id. ok is

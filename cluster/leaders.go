@@ -43,8 +43,9 @@ func chooseLeaders(shards []leadership, preferred func(id string) bool) (moves [
 			cmp.Compare(a.group, b.group),
 		)
 	}
+	of := func(id string) standing { return standing{preferred: preferred(id), leads: load[id]} }
 	better := func(a, b string) int {
-		return cmp.Or(trueFirst(preferred(a), preferred(b)), cmp.Compare(load[a], load[b]), cmp.Compare(a, b))
+		return cmp.Or(of(a).compare(of(b)), cmp.Compare(a, b))
 	}
 	for _, sh := range slices.SortedFunc(slices.Values(shards), order) {
 		if len(sh.candidates) == 0 {
@@ -108,15 +109,4 @@ func (v *View) leaderZone() string {
 func (v *View) preferred(id string) bool {
 	m := v.Find(id)
 	return m != nil && m.Zone != "" && m.Zone == v.leaderZone()
-}
-
-// rank orders successors that are equally fit. The lowest is the most likely to remain the leader.
-func (v *View) rank(id string) int {
-	switch m := v.Find(id); {
-	case m == nil || m.Probation:
-		return 2
-	case !v.preferred(id):
-		return 1
-	}
-	return 0
 }

@@ -73,7 +73,7 @@ func TestRankOfHeirs(t *testing.T) {
 	fit := map[string]facts.Fitness{"b": {Grade: facts.Behind}}
 	m := newMembership("a", all, all, all)
 	m.fitness = func(id string) facts.Fitness { return fit[id] }
-	m.rank = v.rank
+	m.standing = v.standing
 	if got := m.heirs(); !slices.Equal(got, []string{"e", "d", "c", "b"}) {
 		t.Errorf("the heirs are %v", got)
 	}

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/streamd/streamd/cluster/facts"
@@ -43,19 +42,19 @@ type step struct {
 
 // situation is what the next change of a group is decided on.
 type situation struct {
-	self    string // it leads
-	servers []server
-	want    want
-	yield   bool                 // this node should lead nothing
-	hanging bool                 // this node is waiting for its disk
-	alive   func(id string) bool // it was heard lately
-	fitness func(id string) facts.Fitness
-	leader  func(id string) bool // it may lead: it is alive and should not yield itself
-	leads   func(id string) int  // how many groups it leads, nil: one is as good as another
-	rank    func(id string) int  // see View.rank; nil: all are equal
-	turn    int                  // among nodes that lead as many as each other, it is this one's
-	leaves  func(id string) bool // it is being removed from the cluster
-	zones   zones
+	self     string // it leads
+	servers  []server
+	want     want
+	yield    bool                 // this node should lead nothing
+	hanging  bool                 // this node is waiting for its disk
+	alive    func(id string) bool // it was heard lately
+	fitness  func(id string) facts.Fitness
+	leader   func(id string) bool     // it may lead: it is alive and should not yield itself
+	leads    func(id string) int      // how many groups it leads, nil: one is as good as another
+	standing func(id string) standing // see View.standing; may be nil
+	turn     int                      // among nodes that lead as many as each other, it is this one's
+	leaves   func(id string) bool     // it is being removed from the cluster
+	zones    zones
 }
 
 // next returns the change that brings a group nearer to what it should be. One that would leave fewer live voters than a majority is
@@ -168,13 +167,20 @@ func (s *situation) heirs() (ids []string) {
 	}
 	if s.leads != nil && len(ids) > 0 {
 		ids = rotated(ids, s.turn)
-		slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.leads(a), s.leads(b)) })
 	}
-	if s.rank != nil {
-		slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.rank(a), s.rank(b)) })
-	}
-	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(s.fitness(a).Grade, s.fitness(b).Grade) })
+	slices.SortStableFunc(ids, func(a, b string) int { return s.standingOf(a).compare(s.standingOf(b)) })
 	return ids
+}
+
+func (s *situation) standingOf(id string) (of standing) {
+	if s.standing != nil {
+		of = s.standing(id)
+	}
+	if s.leads != nil {
+		of.leads = s.leads(id)
+	}
+	of.grade = s.fitness(id).Grade
+	return of
 }
 
 // rotated returns a list that begins with another element for each turn. ids must not be empty.

@@ -147,7 +147,7 @@ func (s *memberReconciler) situation(state *metaState, servers []server) *situat
 		leads:   func(id string) int { return len(n.leaders.ledBy(id)) }, turn: int(s.group),
 	}
 	sit.hanging = n.logs.Waiting() >= facts.SlowSync
-	sit.rank = view.rank
+	sit.standing = view.standing
 	sit.zones = state.zones()
 	sit.leaves = func(id string) bool {
 		m := state.find(id)

@@ -18,8 +18,6 @@ const (
 	// sampleEvery is how often a node measures itself, and windowSamples how many samples it keeps.
 	sampleEvery   = time.Second
 	windowSamples = 15
-	// ownProbation is how long a node reports that it was impaired.
-	ownProbation = 2 * time.Minute
 
 	// A blocked node has recovered when it can send a large entry's worth of bytes to a majority.
 	netProbeBytes  = 512 << 10
@@ -98,7 +96,7 @@ type monitor struct {
 	syncs, trips window
 	hangs        hangs
 	counted      aof.TimingStats // the log's syncs at the last sample
-	impairedAt   time.Time
+	probation    probation
 }
 
 func (m *monitor) vitals() vitals {
@@ -146,13 +144,13 @@ func (m *monitor) sample() (probe bool) {
 		m.trips.add(trips[(len(trips)-1)/2])
 	}
 	if impaired || waiting >= stalledAfter || m.current.Blocked {
-		m.impairedAt = time.Now()
+		m.probation.fault(time.Now())
 	}
 	m.current.Sync = m.syncs.latency()
 	m.current.RoundTrip = m.trips.latency()
 	m.current.DiskWait = waiting
 	m.current.DiskLost = m.hangs.total()
-	m.current.Probation = time.Since(m.impairedAt) < ownProbation
+	m.current.Probation = m.probation.lasts(time.Now())
 	return probe
 }
 

@@ -117,7 +117,7 @@ func relieves(voter, own vitals, cause facts.Grade, inFlightBytes int64) bool {
 	return !triedAlready && disk < sampleEvery
 }
 
-// resign asks the fittest voter to take over a group that this node leads. It does nothing unless
+// resign asks the best voter to take over a group that this node leads. It does nothing unless
 // the other voters can serve as a majority without this node.
 func (d *watchdog) resign(id uint16, cause facts.Grade) {
 	n := d.node
@@ -126,7 +126,7 @@ func (d *watchdog) resign(id uint16, cause facts.Grade) {
 		return
 	}
 	servers := configuredServers(g.Raft())
-	voters, fit := votersOf(servers), n.assess(id, servers)
+	voters, better := votersOf(servers), successorOrder(n, id, servers)
 	inFlight := g.Figures().InFlightBytes
 	synced := d.heard(id, g.Raft().CurrentTerm(), voters)
 	able := slices.DeleteFunc(slices.Clone(voters), func(voter string) bool {
@@ -141,7 +141,7 @@ func (d *watchdog) resign(id uint16, cause facts.Grade) {
 		return
 	}
 	next := slices.MinFunc(rotated(able, int(id)), func(a, b string) int {
-		return cmp.Or(cmp.Compare(synced[b], synced[a]), cmp.Compare(fit[a].Grade, fit[b].Grade))
+		return cmp.Or(cmp.Compare(synced[b], synced[a]), better(a, b))
 	})
 	if cause == facts.Blocked {
 		if synced[next] > 0 && synced[next] < g.Raft().CommitIndex() {
