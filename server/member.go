@@ -43,6 +43,7 @@ type member struct {
 	publishing sync.Mutex // guards what follows, and keeps views in their order; taken before the executor's lock
 	elections  elections
 	level      firstLevel
+	leaders    lastLeaders
 	current    bool      // the node has learned what was decided while it did not run
 	lacking    time.Time // since when a shard has had no leader, zero: all have one
 
@@ -253,7 +254,8 @@ func (m *member) waits(id, what string) {
 		}
 		return r
 	}, what)
-	t, err := session.NewTopology(session.Topology{Nodes: []session.ClusterNode{self}, Waiting: what, Loading: what == cluster.WaitsForData})
+	loading := what == cluster.WaitsForData
+	t, err := session.NewTopology(session.Topology{Nodes: []session.ClusterNode{self}, Waiting: what, Loading: loading, Starting: loading})
 	if err != nil {
 		panic(err) // it is consistent whatever the node is
 	}
@@ -284,6 +286,7 @@ func (m *member) publish() {
 		m.lacking = time.Now()
 	}
 	seen.Brief = len(seen.Shards) > 1 && !m.lacking.IsZero() && time.Since(m.lacking) < lackingFor
+	m.leaders.complete(&seen)
 	t, err := session.NewTopology(seen)
 	if err != nil {
 		m.server.logger.Error("what is known of the cluster contradicts itself", "err", err)

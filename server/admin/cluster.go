@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"net"
 	"strings"
 
@@ -33,15 +34,15 @@ func clusterRows() []command.Spec {
 		{Name: "cluster|myshardid", Arity: 2, Flags: command.Loading | command.Stale, Since: "7.2.0", Tips: shown, Summary: "Tells the ID of the shard that this node leads or follows.",
 			Local: clustered(clusterMyShard)},
 		{Name: "cluster|nodes", Arity: 2, Flags: command.Loading | command.Stale, Since: "3.0.0", Tips: shown, Summary: "Lists the nodes with their slots, one a line.",
-			Local: unlessHidden(clustered(clusterNodes))},
+			Local: unlessHidden(clustered(withLeaders(clusterNodes)))},
 		{Name: "cluster|replicas", Arity: 3, Flags: command.Admin | command.Loading | command.Stale, Since: "5.0.0", Tips: shown, Args: "node-id",
-			Summary: "Lists the nodes that follow a node, one a line.", Local: clustered(clusterReplicas)},
+			Summary: "Lists the nodes that follow a node, one a line.", Local: clustered(withLeaders(clusterReplicas))},
 		{Name: "cluster|slaves", Arity: 3, Flags: command.Admin | command.Loading | command.Stale, Since: "3.0.0", Tips: shown, Args: "node-id",
-			Summary: "Does what CLUSTER REPLICAS does.", Local: clustered(clusterReplicas)},
+			Summary: "Does what CLUSTER REPLICAS does.", Local: clustered(withLeaders(clusterReplicas))},
 		{Name: "cluster|shards", Arity: 2, Flags: command.Loading | command.Stale, Since: "7.0.0", Tips: shown,
-			Summary: "Lists the shards with their slots and nodes.", Local: clustered(clusterShards)},
+			Summary: "Lists the shards with their slots and nodes.", Local: clustered(withLeaders(clusterShards))},
 		{Name: "cluster|slots", Arity: 2, Flags: command.Loading | command.Stale, Since: "3.0.0", Tips: shown,
-			Summary: "Lists ranges of slots, each with its leader and its replicas.", Local: clustered(clusterSlots)},
+			Summary: "Lists ranges of slots, each with its leader and its replicas.", Local: clustered(withLeaders(clusterSlots))},
 		command.HelpRow("cluster", "cluster", "5.0.0", 0),
 		{Name: "readonly", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Cats: command.CatConnection, Since: "3.0.0",
 			Summary: "Lets this connection read from replicas, which can be behind.", Traits: command.OwnConnection, Local: clustered(readOnly(true))},
@@ -74,6 +75,18 @@ func clustered(answer func(c *command.Ctx)) func(c *command.Ctx) {
 		}
 		c.S.KnowsCluster()
 		answer(c)
+	}
+}
+
+// withLeaders gives a command that lists slots a topology in which each of them has a node.
+func withLeaders(answer func(*command.Ctx, *session.Topology)) func(c *command.Ctx) {
+	return func(c *command.Ctx) {
+		t := topology(c)
+		if t.Starting {
+			c.W.Error(resp.ErrLoading)
+			return
+		}
+		answer(c, cmp.Or(t.ForClients, t))
 	}
 }
 

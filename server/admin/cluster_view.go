@@ -65,8 +65,7 @@ func clusterInfo(c *command.Ctx) {
 	c.W.Verbatim(b.String())
 }
 
-func clusterNodes(c *command.Ctx) {
-	t := topology(c)
+func clusterNodes(c *command.Ctx, t *session.Topology) {
 	var b strings.Builder
 	for i := range t.Nodes {
 		b.WriteString(nodeLine(c, t, i))
@@ -140,10 +139,7 @@ func slotRange(r facts.SlotRange) string {
 	return strconv.Itoa(r.From) + "-" + strconv.Itoa(r.To)
 }
 
-// clusterSlots lists a shard without a leader as well, its replicas in their order: what a client needs is somebody to ask, and
-// many take a cluster whose slots are not all listed for broken.
-func clusterSlots(c *command.Ctx) {
-	t := topology(c)
+func clusterSlots(c *command.Ctx, t *session.Topology) {
 	ranges := 0
 	at := c.W.Begin()
 	for _, r := range sortedRanges(t) {
@@ -207,8 +203,7 @@ func writePair(w *resp.Writer, name, value string) {
 	w.BulkString(value)
 }
 
-func clusterShards(c *command.Ctx) {
-	t := topology(c)
+func clusterShards(c *command.Ctx, t *session.Topology) {
 	c.W.Array(len(t.Shards))
 	for i := range t.Shards {
 		sh := &t.Shards[i]
@@ -301,8 +296,7 @@ func clusterLinks(c *command.Ctx) {
 	c.W.End(at, links)
 }
 
-func clusterReplicas(c *command.Ctx) {
-	t := topology(c)
+func clusterReplicas(c *command.Ctx, t *session.Topology) {
 	node, ok := findNode(c, t, c.Args[2])
 	if !ok {
 		return

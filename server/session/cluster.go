@@ -44,6 +44,10 @@ type Topology struct {
 	Split facts.Split
 	// Replicas is how many replicas each shard should have; 0: not known yet.
 	Replicas int
+	// ForClients has the last known leader for each shard that has none; nil: all have one.
+	ForClients *Topology
+	// Starting says that this member has not known a leader since its start.
+	Starting bool
 
 	MessagesSent, MessagesReceived int64
 	Messages                       []peer.MessageCount // by type, those that were

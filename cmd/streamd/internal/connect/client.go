@@ -74,6 +74,11 @@ func (c *Client) Connect() error {
 	if Unavailable(err) {
 		return nil
 	}
+	if HasCode(err, "LOADING") { // a node that knows no leader yet can still tell of itself
+		if info, _ := c.conn.Info("cluster"); info["cluster_enabled"] == "1" {
+			err = nil
+		}
+	}
 	c.cluster, c.nodes = c.cluster || err == nil, appendNew(c.nodes, m.members()...)
 	return c.closeAfter(err)
 }

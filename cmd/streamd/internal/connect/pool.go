@@ -48,8 +48,14 @@ func OpenPool(first *Conn) (Pool, error) {
 	return p, err
 }
 
+// A node that is starting gets startWait to learn of the leaders.
+const startWait, startPoll = 10 * time.Second, 50 * time.Millisecond
+
 func (p *Pool) findPrimaries(first *Conn) error {
 	m, err := first.Slots()
+	for begun := time.Now(); HasCode(err, "LOADING") && time.Since(begun) < startWait && first.Sleep(startPoll); {
+		m, err = first.Slots()
+	}
 	err = cmp.Or(err, m.Check())
 	if err != nil {
 		return err
