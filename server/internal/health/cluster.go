@@ -11,7 +11,6 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/internal/clusterclock"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/server/settings"
 )
 
 // cluster is the input of the checks of a cluster.
@@ -126,15 +125,18 @@ func checkUsers(c cluster, found report) {
 var sharedSettings = []string{
 	"backup-target", "backup-keep", "backup-recipient", "backup-users",
 	"cluster-leader-zone", "cluster-repair-after", "cluster-require-full-coverage", "cluster-timing",
-	"databases", "maxmemory", "notify-keyspace-events",
+	"databases", "maxmemory", "notify-keyspace-events", "protected-mode",
 	"stream-idmp-duration", "stream-idmp-maxsize", "stream-max-delay", "stream-memory",
 }
 
-func sharedValues(st *settings.Settings) map[string]string {
-	values := map[string]string{}
+func sharedValues(n *session.Node) map[string]string {
+	st, values := n.Settings, map[string]string{}
 	for _, setting := range sharedSettings {
 		value, _ := st.Get(setting)
 		values[setting] = cmp.Or(value, "not set")
+	}
+	if n.NeedsPassword() {
+		delete(values, "protected-mode") // it has no effect
 	}
 	if target := st.Backup().Target; target != "" && !strings.Contains(target, "://") {
 		values["backup-target"] = "a directory" // nodes may mount it at different paths
