@@ -17,7 +17,9 @@ import (
 // StartStandaloneTrio starts three nodes with a standalone-port, and waits until all vote.
 func StartStandaloneTrio(t *testing.T, path string, args ...string) *Trio {
 	t.Helper()
-	c := StartEach(t, path, func() []string { return append([]string{"--standalone-port", FreePort(t)}, args...) })
+	c := StartEach(t, path, func() []string {
+		return append([]string{"--standalone-port", FreePort(t), "--http-port", FreePort(t)}, args...)
+	})
 	c.AwaitVoters()
 	return c
 }
@@ -50,9 +52,7 @@ const balancerRules = `defaults
 listen streamd
   bind %s
   balance roundrobin
-  option tcp-check
-  tcp-check send PING\r\n
-  tcp-check expect rstring ^[-+]
+  option httpchk GET /livez
   default-server inter 1s fall 2 rise 1 on-marked-down shutdown-sessions
 `
 
@@ -68,7 +68,8 @@ func (c *Trio) balance(check string) string {
 	addr, file := FreeAddr(t), filepath.Join(t.TempDir(), "haproxy.cfg")
 	text := fmt.Appendf(nil, balancerRules, addr)
 	for i, p := range c.Nodes {
-		text = fmt.Appendf(text, "  server %c %s %s\n", 'a'+i, p.StandaloneAddr(), check)
+		httpPort := p.Args[slices.Index(p.Args, "--http-port")+1]
+		text = fmt.Appendf(text, "  server %c %s %s port %s\n", 'a'+i, p.StandaloneAddr(), check, httpPort)
 	}
 	Equal(t, "error", os.WriteFile(file, text, 0o600), nil)
 	cmd := exec.Command(suite.Tool(t, "haproxy"), "-db", "-n", "400", "-f", file)
