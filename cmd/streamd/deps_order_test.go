@@ -67,7 +67,8 @@ server/machine, server/settings, server/script, server/acl, cluster/facts < serv
 server/machine/streams, server/internal/memwatch, aof/bundles < server/shard
 server/machine < server/partitions
 server/partitions < server/command
-NONE < server/internal/timedlock
+NONE < server/internal/errcode, server/internal/timedlock
+server/internal/errcode < server/executor
 server/internal/timedlock < server/executor
 server/machine/streams, server/session, server/migrate < server/command
 server/machine/bitmap, server/machine/geo, server/machine/longdouble < server/command

@@ -250,7 +250,12 @@ func read(o Options) (*content, error) {
 		// Node certificates do not contain the nodes' addresses. Any server certificate signed by a
 		// trusted authority is accepted.
 		InsecureSkipVerify: true,
-		VerifyConnection:   func(state tls.ConnectionState) error { return verify(state, pool) },
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if err := verify(state, pool); err != nil {
+				return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+			}
+			return nil
+		},
 	}
 	return c, nil
 }

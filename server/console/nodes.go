@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/errcode"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 )
@@ -72,7 +73,7 @@ func (v *visit) retry(try func(*session.Topology) error) {
 		t := v.topology()
 		err := try(t)
 		again := errors.Is(err, errNoLeader) || errors.Is(err, errUnreached) ||
-			slices.Contains([]string{"MOVED", "CLUSTERDOWN", "TRYAGAIN"}, code(err))
+			errcode.Has(code(err), errcode.Passes|errcode.Failover)
 		v.waited = v.waited || again
 		if t == nil || !again || v.console.now().Sub(v.began) > electionTime {
 			return

@@ -37,6 +37,7 @@ type Hop struct {
 	Silent  bool       // the client wants no reply
 	Watches bool       // WATCH
 	First   bool       // WATCH where nothing was watched: if it is refused, nothing is
+	Script  bool       // its error may have errcode.ScriptMark
 	Exec    bool       // a transaction: Batch is MULTI … EXEC
 	Watched bool       // EXEC after WATCH there: it can be carried out on no other connection
 	Names   bool       // CLIENT UNBLOCK: it names a client by its number there, which is another's elsewhere
@@ -138,7 +139,10 @@ func (f *forwarding) toward(t *session.Topology, s *session.Session, node int, e
 		node = hint
 	}
 	n := &t.Nodes[node]
-	port, secure := n.PortForNodes(f.node.Settings)
+	port, secure, refusal := f.node.ForwardPort(s, n)
+	if refusal != nil {
+		return refusal
+	}
 	ip, bad := netip.ParseAddr(n.IP)
 	if bad != nil || port < 1 || port > 65535 {
 		return err
@@ -267,6 +271,7 @@ func (ex *Executor) send(c *call) Outcome {
 		ex.discard(s)
 		u.Fence = u.Fence || h.DB >= 0
 	case spec.Step == command.StepEval:
+		h.Script = true
 		h.Batch = [][][]byte{ex.forward.withScript(spec, args)}
 	case spec.Session != nil:
 		prepare := command.PrepareAgain(s, args)

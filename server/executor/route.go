@@ -5,6 +5,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/errcode"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
@@ -173,25 +174,12 @@ func (ex *Executor) stale(at int) bool {
 // redirects tells whether err sends a client elsewhere or to a later time. EXEC answers it as it is.
 func redirects(err error) bool {
 	e, ok := err.(resp.Error)
-	if !ok {
-		return false
-	}
-	switch e.Code() {
-	case "MOVED", "CROSSSLOT", "CLUSTERDOWN", "TRYAGAIN":
-		return true
-	}
-	return false
+	return ok && errcode.Has(e.Code(), errcode.Redirects)
 }
 
 // SentAgain tells whether client libraries that get err to the first command of a pipeline send all of it again. After MOVED they send
 // that command alone.
-func SentAgain(err resp.Error) bool {
-	switch err.Code() {
-	case "TRYAGAIN", "CLUSTERDOWN", "READONLY", "LOADING":
-		return true
-	}
-	return false
-}
+func SentAgain(err resp.Error) bool { return errcode.Has(err.Code(), errcode.Resends) }
 
 // SetTopology publishes what this node knows of its cluster, has the shards that are led here take over its policies, and lets go of clients that wait or listen here for what is served
 // elsewhere from now on. Under the lock, within a batch.

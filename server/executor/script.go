@@ -9,6 +9,7 @@ import (
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/errcode"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/script"
@@ -140,6 +141,9 @@ func (ex *Executor) eval(c *call) {
 	if r.changed && !ended {
 		unquoteOOM(&s.W, replyAt)
 	}
+	if alone && !ended && s.Forwarded() && s.LibVer != "" {
+		markOwnError(&s.W, replyAt)
+	}
 	if r.slots.crossed && ex.disk.scriptErr == nil {
 		ex.node.Stats.CrossSlotScripts++
 	}
@@ -155,6 +159,13 @@ func (ex *Executor) eval(c *call) {
 func unquoteOOM(w *resp.Writer, replyAt int) {
 	if reply := w.Buf[replyAt:]; len(reply) > 0 && reply[0] == '-' {
 		w.Buf = append(w.Buf[:replyAt], oom.Unquoted(string(reply))...)
+	}
+}
+
+// markOwnError marks the last reply, which begins at replyAt, if it is an error.
+func markOwnError(w *resp.Writer, replyAt int) {
+	if replyAt < len(w.Buf) && w.Buf[replyAt] == '-' {
+		w.Buf = slices.Insert(w.Buf, replyAt+1, []byte(errcode.ScriptMark)...)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/errcode"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -30,11 +31,7 @@ type standalonePort struct {
 
 // OfFailover reports whether an error comes from a change of leader, or from a shard without one.
 func OfFailover(err resp.Error) bool {
-	switch err.Code() {
-	case "MOVED", "TRYAGAIN", "CLUSTERDOWN", "INDOUBT":
-		return true
-	}
-	return err == resp.ErrUnblockedRole
+	return errcode.Has(err.Code(), errcode.Failover) || err == resp.ErrUnblockedRole
 }
 
 // followMaster dismisses all clients once this node is not the master. It also dismisses those of a

@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/executor"
+	"github.com/streamd/streamd/server/internal/errcode"
 	"github.com/streamd/streamd/server/session"
 )
 
@@ -47,6 +48,7 @@ type step struct {
 	answers int                 // replies in text
 	spans   []session.ReplySpan // in text, where it tells of several shards
 	index   uint64              // whose fate text waits for without spans
+	local   bool                // the session has written text, so the executor has checked its errors
 	marked  bool                // index is known: the round in which text was written has ended
 }
 
@@ -167,7 +169,7 @@ func (r *forwarder) setAside() {
 	if s.W.Len() == 0 {
 		return
 	}
-	r.steps = append(r.steps, step{text: s.W.Buf, answers: s.Answers, spans: slices.Clone(s.ReplySpans)})
+	r.steps = append(r.steps, step{text: s.W.Buf, local: true, answers: s.Answers, spans: slices.Clone(s.ReplySpans)})
 	r.held += len(s.W.Buf)
 	s.W.Buf, s.Answers, s.ReplySpans = r.c.l.outBuffer(), 0, s.ReplySpans[:0]
 }
@@ -288,7 +290,11 @@ func (r *forwarder) answer(piece []byte, first, done bool) {
 		}
 		return
 	}
-	if first && piece[0] == '-' {
+	own := false
+	if first && piece[0] == '-' && st.hop.Script {
+		piece, own = cutScriptMark(piece)
+	}
+	if first && piece[0] == '-' && !own {
 		if r.refuse(st, piece) {
 			return
 		}
@@ -303,7 +309,11 @@ func (r *forwarder) answer(piece []byte, first, done bool) {
 		st = &r.steps[r.at]
 		st.ran = st.hop.Exec && piece[0] == '*' && piece[1] != '-'
 	}
-	if !st.hop.Silent {
+	switch {
+	case st.hop.Silent:
+	case own:
+		r.c.emitAsItIs(piece, 0, 1, nil)
+	default:
 		r.show(piece, done)
 	}
 	if done {
@@ -311,15 +321,17 @@ func (r *forwarder) answer(piece []byte, first, done bool) {
 	}
 }
 
-// passing tells whether a reply says that nothing was done because of who leads at the moment.
-func passing(line []byte) bool {
-	code, _, _ := bytes.Cut(line[1:], []byte(" "))
-	switch string(code) {
-	case "MOVED", "TRYAGAIN", "CLUSTERDOWN", "READONLY", "LOADING":
-		return true
+// cutScriptMark removes errcode.ScriptMark from an error, and reports whether it was there.
+func cutScriptMark(line []byte) ([]byte, bool) {
+	rest, marked := bytes.CutPrefix(line[1:], []byte(errcode.ScriptMark))
+	if !marked {
+		return line, false
 	}
-	return false
+	return append([]byte{'-'}, rest...), true
 }
+
+// passing tells whether a reply says that nothing was done because of who leads at the moment.
+func passing(line []byte) bool { return errcode.Has(errcode.Of(line), errcode.Passes) }
 
 // refuse notes that st was refused with an error, so that it can be offered again. It reports whether it will.
 func (r *forwarder) refuse(st *step, line []byte) bool {
@@ -463,7 +475,11 @@ func (r *forwarder) flow() {
 	for ; n < len(r.steps) && r.steps[n].isText() && r.steps[n].marked; n++ {
 		st := &r.steps[n]
 		r.held -= len(st.text)
-		r.c.emit(st.text, st.index, st.answers, st.spans)
+		if st.local {
+			r.c.emitAsItIs(st.text, st.index, st.answers, st.spans)
+		} else {
+			r.c.emit(st.text, st.index, st.answers, st.spans)
+		}
 		*st = step{}
 	}
 	r.steps = r.steps[n:]

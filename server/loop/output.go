@@ -93,11 +93,16 @@ func (c *conn) takeShared(index uint64) {
 // emit adds bytes to the output that are not in the session's writer, because they wait for another index or come from another node.
 // They wait for what their spans say, for index if they have none. Under the lock.
 func (c *conn) emit(b []byte, index uint64, answers int, spans []session.ReplySpan) {
+	if len(b) > 0 && answers > 0 && !c.closed && c.hidesReply(b) {
+		index, spans = lostIndex, nil
+	}
+	c.emitAsItIs(b, index, answers, spans)
+}
+
+// emitAsItIs is emit for bytes that may have a script's own error, which no failover has caused.
+func (c *conn) emitAsItIs(b []byte, index uint64, answers int, spans []session.ReplySpan) {
 	if len(b) == 0 || c.closed {
 		return
-	}
-	if answers > 0 && c.hidesReply(b) {
-		index, spans = lostIndex, nil
 	}
 	c.put(b, false, index, answers, spans)
 	if !c.overLimit() {

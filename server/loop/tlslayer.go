@@ -3,6 +3,7 @@ package loop
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -146,6 +147,21 @@ func (x *upstreamConn) shaken(h *handshake) {
 		return
 	}
 	x.flush()
+}
+
+// certificateTrouble returns why one of the two nodes has refused the other's certificate, or "". A
+// broken connection is no such reason: it must never lead to plain text.
+func (x *upstreamConn) certificateTrouble() string {
+	err := x.failed
+	if x.tls != nil && x.tls.ended != nil { // with TLS 1.3, a refusal comes after the handshake
+		err = x.tls.ended
+	}
+	alert, _ := errors.AsType[*net.OpError](err)
+	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
+	if x.id != 0 || !unverified && (alert == nil || alert.Op != "remote error") {
+		return ""
+	}
+	return fmt.Sprintf("%.200s", err)
 }
 
 // gone returns how many bytes the other node may have received.

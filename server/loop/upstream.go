@@ -63,6 +63,7 @@ type upstreamConn struct {
 	took time.Time // when the other node last took some of out, or that was put; zero: nothing waits
 
 	in    []byte
+	heard time.Time // when in last got bytes
 	scan  resp.Scanner
 	begun bool // the reply under way is not its first piece any more
 	push  bool // it is a push, which nobody here wants
@@ -221,6 +222,7 @@ func (x *upstreamConn) fill() {
 	switch {
 	case n > 0:
 		x.in = x.in[:len(x.in)+n]
+		x.heard = x.l.began
 		if x.tls.over() {
 			x.fail(io.EOF)
 		}
@@ -284,6 +286,9 @@ func (x *upstreamConn) greeted(piece []byte, first, done bool) {
 	}
 	if first && x.greet[0] == 'i' {
 		x.id, _ = resp.ParseInt(piece[1 : len(piece)-2])
+		if x.safe {
+			x.l.node.NoteTLS(x.node, "")
+		}
 	}
 	if !done {
 		return

@@ -25,6 +25,7 @@ func (x *upstreamConn) prepare(s *session.Session) {
 	}
 	if fresh {
 		x.ask('o', "CLIENT", "SETINFO", "LIB-NAME", session.ForwardingLib)
+		x.ask('o', "CLIENT", "SETINFO", "LIB-VER", session.ForwardingVersion)
 		x.ask('i', "CLIENT", "ID")
 	}
 	if x.db != s.DB {

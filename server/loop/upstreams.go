@@ -40,7 +40,7 @@ func (l *Loop) idleUpstream(r *forwarder) *upstreamConn {
 	best := -1
 	for i := len(l.idleUpstreams) - 1; i >= 0; i-- {
 		x := l.idleUpstreams[i]
-		if x.node != r.node || x.failed != nil {
+		if x.node != r.node || x.safe != r.secure || x.failed != nil {
 			continue
 		}
 		if x.db == r.c.s.DB && x.resp3 == r.c.s.W.RESP3 && (x.user == "" || x.user == r.c.s.User) {
@@ -108,6 +108,9 @@ func (l *Loop) lost(x *upstreamConn) {
 		}
 		l.deadAt[x.node] = time.Now()
 	}
+	if reason := x.certificateTrouble(); reason != "" {
+		l.node.NoteTLS(x.node, reason)
+	}
 	x.close()
 	if r != nil && r.upstream == x {
 		r.broken(why)
@@ -135,6 +138,8 @@ func (l *Loop) checkUpstreams() {
 	for _, x := range l.upstreams {
 		switch {
 		case x.r == nil:
+		case x.lostLeader(now):
+			x.fail(errDeposed)
 		case !x.connected || len(x.greet) > 0 && x.id == 0:
 			if now.Sub(x.since) > dialTimeout {
 				x.fail(errDialTimeout)
@@ -143,6 +148,20 @@ func (l *Loop) checkUpstreams() {
 			x.checkDeposed(now)
 		}
 	}
+}
+
+// lostLeader reports whether the shard of the commands under way has another leader, while their node
+// is disconnected and sends no more replies.
+func (x *upstreamConn) lostLeader(now time.Time) bool {
+	t, u := x.l.node.Topology.Load(), &x.r.c.s.Upstream
+	if t == nil || u.Pending == 0 || u.Shard >= len(t.Shards) {
+		return false
+	}
+	if x.events&readable == 0 { // replies may wait in the socket for a slow client
+		x.heard = now
+	}
+	at, leader := t.Find(x.node), t.Shards[u.Shard].Leader
+	return at >= 0 && !t.Nodes[at].Connected && leader >= 0 && leader != at && now.Sub(x.heard) >= upstreamEvery
 }
 
 // checkDeposed gives up a node that was deposed, or is not heard of, and does not say what became of what it was sent.

@@ -9,6 +9,10 @@ import (
 // forwarded again, and `timeout` does not end them. Anybody may say so; nothing is gained by it.
 const ForwardingLib = "streamd-forward"
 
+// ForwardingVersion is its LIB-VER. Nodes before 0.8.0 send none, and do not know the mark of a
+// script's own error.
+const ForwardingVersion = "2"
+
 // Upstream is what a session has at another node (cluster-forward). The connection's loop keeps it, the gate reads it.
 type Upstream struct {
 	Node    string // ClusterNode.ID of that node; "" none
@@ -30,11 +34,14 @@ type ParkedRequest struct {
 	Moved bool // its wait here has ended without a reply: the connection offers it again
 }
 
-// Forwarding counts what this node has at others, for all sessions. It needs no lock.
+// Forwarding counts what this node has at others, for all sessions. Its counters need no lock.
 type Forwarding struct {
 	Connections atomic.Int64 // to other nodes
 	Bytes       atomic.Int64 // of commands not yet answered
 	Waiting     atomic.Int64 // clients for which there is no connection
+
+	// TLSFailures has the nodes to which the last handshake has failed, by id. The lock guards it.
+	TLSFailures map[string]RelayFailure
 }
 
 // Forwarded tells whether s is a forwarding node's.

@@ -39,6 +39,7 @@ var checks = []check{
 	{name: "releases", cluster: checkReleases},
 	{name: "ready", server: checkReady},
 	{name: "standalone", server: checkStandalone},
+	{name: "forwarding", server: checkForwarding},
 	{name: "disk", server: checkDisk},
 	{name: "memory", server: checkMemory},
 	{name: "usage", server: checkUsage},
@@ -69,7 +70,7 @@ func (c check) into(list *[]facts.Finding) report {
 // Report checks one server, without the other nodes.
 func Report(n *session.Node) facts.Report {
 	s := newServer(n)
-	r := facts.Report{Settings: sharedValues(n.Settings), Machine: n.Settings.ClusterMachine()}
+	r := facts.Report{Settings: sharedValues(n), Machine: n.Settings.ClusterMachine()}
 	r.DeletedEarly = n.Stats.DeletedEarly
 	r.DeletedEarlyMS = n.Stats.DeletedEarlyMS
 	for _, c := range checks {

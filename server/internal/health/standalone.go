@@ -1,5 +1,7 @@
 package health
 
+import "github.com/streamd/streamd/cluster/facts"
+
 // relayFailureShownMS is how long a failed relay is a finding, unless a later one succeeds.
 const relayFailureShownMS = 60_000
 
@@ -23,3 +25,25 @@ func checkStandalone(s *server, found report) {
 				"that is valid for clients (`tls-client-cert-file`); the leader's log says why a handshake failed")
 	}
 }
+
+// checkForwarding finds the nodes to which encrypted commands cannot be forwarded encrypted.
+func checkForwarding(s *server, found report) {
+	t := s.Topology.Load()
+	if t == nil {
+		return
+	}
+	for i := range t.Nodes {
+		n := &t.Nodes[i]
+		f, failed := s.Forwarding.TLSFailures[n.ID]
+		switch {
+		case failed && s.now.UnixMilli()-f.AtMS < relayFailureShownMS:
+			found("forwarded commands cannot be encrypted for node "+name(n)+": "+f.Reason, certificateAdvice)
+		case s.Settings.Forward() && s.Settings.TLSPort() != 0 && n.TLSPort == 0 && n.Health == facts.Online && i != t.Self:
+			found("cluster-forward sends encrypted commands to node "+name(n)+" in plain text, because it has no tls-port",
+				"set `tls-port` on all nodes")
+		}
+	}
+}
+
+const certificateAdvice = "give each node `tls-ca-cert-file`, and a certificate that is valid for clients " +
+	"(`tls-client-cert-file`). Until then standalone-port refuses such commands, and cluster-forward may send them in plain text"
