@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -149,4 +150,25 @@ func TestLeaderZone(t *testing.T) {
 		})
 		g.until("the leader is back", func() bool { return g.leads(b) })
 	})
+}
+
+// TestStalledLeaderPrefersTheZone: the zone for leaders is too new for a planned handover.
+func TestStalledLeaderPrefersTheZone(t *testing.T) {
+	suite.Long(t, "it simulates a minute")
+	for i, name := range []string{"one follower", "the other"} {
+		greyCase(t, name, 1, func(g *greyCluster, a, _ *node) {
+			followers := slices.DeleteFunc(slices.Clone(g.nodes), func(n *node) bool { return n == a })
+			wanted := followers[i]
+			for _, n := range g.nodes {
+				n.leaderZone.Store(wanted.zone)
+			}
+			<-time.After(2 * time.Second)
+			g.slowDisk(a, forever)
+			defer g.heal()
+			g.until("another node leads", func() bool { return slices.ContainsFunc(followers, g.leads) })
+			if !g.leads(wanted) {
+				g.t.Error("the successor is outside the zone")
+			}
+		})
+	}
 }
