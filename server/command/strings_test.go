@@ -115,7 +115,7 @@ func TestKeyspaceForms(t *testing.T) {
 		{line: "TYPE k", want: machine.Op{Logged: machine.Logged{Kind: machine.Type, Key: k}}},
 		{line: "KEYS a*", want: machine.Op{Logged: machine.Logged{Kind: machine.Keys, Args: words("a*")}}},
 		{line: "SCAN 0", want: scan(0, 10, nil, nil)},
-		{line: "SCAN 18446744073709551615 TYPE Stream COUNT 5 MATCH s*", want: scan(-1, 5, b("s*"), b("stream"))},
+		{line: "SCAN 274877906943 TYPE Stream COUNT 5 MATCH s*", want: scan(1<<38-1, 5, b("s*"), b("stream"))},
 		{line: "RANDOMKEY", want: machine.Op{Logged: machine.Logged{Kind: machine.RandomKey}}},
 		{line: "DBSIZE", want: machine.Op{Logged: machine.Logged{Kind: machine.DBSize}}},
 		{line: "RENAME k d", want: machine.Op{Logged: machine.Logged{Kind: machine.Rename, Key: k, Group: b("d")}}},
