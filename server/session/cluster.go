@@ -46,7 +46,7 @@ type Topology struct {
 	Replicas int
 	// ForClients has the last known leader for each shard that has none; nil: all have one.
 	ForClients *Topology
-	// Starting says that this member has not known a leader since its start.
+	// Starting says that this member has known no leader, or not all shards, since its start.
 	Starting bool
 
 	MessagesSent, MessagesReceived int64

@@ -25,15 +25,18 @@ type Pool struct {
 	slotsFrom string  // the node that sent it; another one may spell addresses differently
 }
 
-// OpenPool takes a connection over, and connects to all primaries if it leads into a cluster.
-func OpenPool(first *Conn) (Pool, error) {
+// A node that is starting gets startWait to learn of the leaders.
+const startWait, startPoll = 10 * time.Second, 50 * time.Millisecond
+
+// OpenPool takes a connection over, and connects to all primaries if it leads into a cluster. It
+// waits for a node that is starting.
+func OpenPool(first *Conn) (Pool, error) { return openPool(first, startWait) }
+
+func openPool(first *Conn, wait time.Duration) (Pool, error) {
 	p := Pool{Nodes: []*Conn{first}}
 	info, err := first.Info("cluster")
 	if info["cluster_enabled"] == "1" {
-		for info[shardField(p.Shards)] != "" {
-			p.Shards++
-		}
-		err = p.findPrimaries(first)
+		err = p.findPrimaries(first, wait)
 	} else if err == nil {
 		info, err = first.Info("server")
 		p.Shards = info.StandaloneShards()
@@ -48,17 +51,30 @@ func OpenPool(first *Conn) (Pool, error) {
 	return p, err
 }
 
-// A node that is starting gets startWait to learn of the leaders.
-const startWait, startPoll = 10 * time.Second, 50 * time.Millisecond
-
-func (p *Pool) findPrimaries(first *Conn) error {
-	m, err := first.Slots()
-	for begun := time.Now(); HasCode(err, "LOADING") && time.Since(begun) < startWait && first.Sleep(startPoll); {
-		m, err = first.Slots()
+// awaitSlots returns a slot map that has all slots. It waits while the node is starting.
+func awaitSlots(c *Conn, wait time.Duration) (SlotMap, error) {
+	begun := time.Now()
+	m, err := c.Slots()
+	for HasCode(err, "LOADING") && time.Since(begun) < wait && c.Sleep(startPoll) {
+		m, err = c.Slots()
 	}
-	err = cmp.Or(err, m.Check())
+	if err != nil && !HasCode(err, "LOADING") {
+		return nil, err
+	}
+	return m, m.Check()
+}
+
+func (p *Pool) findPrimaries(first *Conn, wait time.Duration) error {
+	m, err := awaitSlots(first, wait)
 	if err != nil {
 		return err
+	}
+	info, err := first.Info("cluster") // a node knows its shards only once it lists slots
+	if err != nil {
+		return err
+	}
+	for info[shardField(p.Shards)] != "" {
+		p.Shards++
 	}
 	p.slots, p.slotsFrom = m, first.Addr
 	p.members, p.owners = m.members(), make([]*Conn, machine.Slots)
@@ -104,7 +120,8 @@ func (p *Pool) Conn(addr string) *Conn { return p.Nodes[0].endpoint.Conn(p.Nodes
 // Clone makes new connections to the nodes that own the keys now.
 func (p *Pool) Clone(ctx context.Context) (next Pool, err error) {
 	for _, addr := range p.Members() {
-		if next, err = OpenPool(p.Nodes[0].endpoint.Conn(ctx, addr)); err == nil {
+		next, err = openPool(p.Nodes[0].endpoint.Conn(ctx, addr), 0) // another member may know more
+		if err == nil {
 			break
 		}
 	}

@@ -64,9 +64,10 @@ func (c *Trio) Whole() {
 		client := p.Client()
 		for {
 			info := string(client.Do("CLUSTER", "NODES").Text)
+			status := p.ClusterStatus(c.T) // CLUSTER NODES also shows a leader that was only the last one
 			if strings.Count(info, "connected\n") == 2 &&
 				strings.Contains(info, " connected 0-16383\n") && strings.Count(info, "slave ") == 2 &&
-				p.ClusterStatus(c.T).Level == cluster.FeatureLevel {
+				status.Level == cluster.FeatureLevel && len(status.Shards) > 0 && status.Shards[0].Leader != "" {
 				break
 			}
 			if time.Now().After(deadline) {
