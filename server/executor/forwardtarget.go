@@ -83,7 +83,7 @@ func (f *forwarding) elsewhere(t *session.Topology, c *call, err error) error {
 			return resp.ErrClusterDown
 		}
 	case spec.Traits.Has(command.NamesClient):
-		return f.unblockElsewhere(t, c.args)
+		return f.unblockElsewhere(t, s, c.args)
 	}
 	if node < 0 || node == t.Self {
 		return err
@@ -204,7 +204,7 @@ func (f *forwarding) execElsewhere(t *session.Topology, s *session.Session, err 
 }
 
 // unblockElsewhere has the node where the named client waits end the wait.
-func (f *forwarding) unblockElsewhere(t *session.Topology, args [][]byte) error {
+func (f *forwarding) unblockElsewhere(t *session.Topology, s *session.Session, args [][]byte) error {
 	id, ok := resp.ParseInt(args[2])
 	other := f.node.Clients.Get(id)
 	if !ok || other == nil || !other.Upstream.Blocked || other.Upstream.ID == 0 {
@@ -214,7 +214,8 @@ func (f *forwarding) unblockElsewhere(t *session.Topology, args [][]byte) error 
 	if node < 0 || node == t.Self {
 		return nil
 	}
-	err := f.toward(t, &session.Session{}, node, nil)
+	unhinted := &session.Session{TLS: s.TLS, Standalone: s.Standalone}
+	err := f.toward(t, unhinted, node, nil)
 	f.hop.Names = true
 	f.hop.Batch = [][][]byte{append([][]byte{args[0], args[1], strconv.AppendInt(nil, other.Upstream.ID, 10)}, args[3:]...)}
 	return err
