@@ -181,14 +181,17 @@ func newForwarding(t *testing.T, peers int, pairs ...string) *forwarding {
 	return f
 }
 
-// lead makes a peer the leader of all slots; -1: this node.
-func (f *forwarding) lead(leader int) {
+// lead makes a peer the leader of all slots; -1: this node. The silent peers are disconnected.
+func (f *forwarding) lead(leader int, silent ...int) {
 	f.t.Helper()
 	top := session.Topology{Healthy: true, Nodes: []session.ClusterNode{{ID: session.ClusterID("self"), IP: "127.0.0.1", Port: 1, Contact: facts.Contact{Connected: true}}}}
 	for i, p := range f.peers {
 		_, port, _ := net.SplitHostPort(p.l.Addr().String())
 		n, _ := strconv.Atoi(port)
 		top.Nodes = append(top.Nodes, session.ClusterNode{ID: session.ClusterID(strconv.Itoa(i)), IP: "127.0.0.1", Port: n, Contact: facts.Contact{Connected: true}})
+	}
+	for _, i := range silent {
+		top.Nodes[i+1].Connected = false
 	}
 	shard := session.ClusterShard{ID: session.ClusterID("shard"), Leader: leader + 1, Slots: []facts.SlotRange{{From: 0, To: 16383}}}
 	for i := range top.Nodes {
