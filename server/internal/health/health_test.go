@@ -66,7 +66,7 @@ func (r *rig) share(nodes ...int) {
 	}
 }
 
-func nodeWith(t *testing.T, change func(*rig)) *session.Node {
+func nodeWith(t *testing.T, change func(*rig), pairs ...settings.Pair) *session.Node {
 	t.Helper()
 	r := &rig{used: 90, env: session.Environment{DiskSizeBytes: 1 << 40, PeerCertExpiry: now.AddDate(0, 0, 22)}}
 	r.disk.FreeBytes, r.Healthy, r.Replicas, r.Meta.Replicas = ampleBytes, true, 3, on(0, 1, 2, 3, 4)
@@ -81,7 +81,13 @@ func nodeWith(t *testing.T, change func(*rig)) *session.Node {
 	if err != nil || wrong != nil {
 		t.Fatal(err, wrong)
 	}
+	if _, _, err := st.Set(pairs); err != nil {
+		t.Fatal(err)
+	}
 	n := session.NewNode(machine.New(1), st)
+	if err := n.LoadUsers(noCommands{}); err != nil {
+		t.Fatal(err)
+	}
 	n.Host, n.Disk, n.Uploader, n.Environment = r, r.disk, r.backup, func() session.Environment { return r.env }
 	n.Topology.Store(topology)
 	return n

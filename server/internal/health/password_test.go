@@ -27,13 +27,7 @@ func TestOverriddenPassword(t *testing.T) {
 		{"secret2", "off", "", false},
 		{"", "on >secret1", "", false},
 	} {
-		n := nodeWith(t, func(*rig) {})
-		if _, _, err := n.Settings.Set([]settings.Pair{{Name: "requirepass", Value: c.requirepass}}); err != nil {
-			t.Fatal(err)
-		}
-		if err := n.LoadUsers(noCommands{}); err != nil {
-			t.Fatal(err)
-		}
+		n := nodeWith(t, func(*rig) {}, settings.Pair{Name: "requirepass", Value: c.requirepass})
 		n.TakeUsers(facts.Users{Revision: 1, Lines: []string{"default " + c.rules}})
 		list := Findings(n)
 		text := fmt.Sprint(list)
@@ -43,5 +37,15 @@ func TestOverriddenPassword(t *testing.T) {
 		if err := n.PasswordChanged(); (err == nil) != c.settable {
 			t.Errorf("%+v: %v", c, err)
 		}
+	}
+}
+
+func TestProtectedModeMattersWithoutPassword(t *testing.T) {
+	other := func(r *rig) { r.Nodes[1].Report.Settings = map[string]string{"protected-mode": "no"} }
+	if text := fmt.Sprint(Findings(nodeWith(t, other))); !strings.Contains(text, "protected-mode is yes on a; no on b") {
+		t.Errorf("without a password: %s", text)
+	}
+	if list := Findings(nodeWith(t, other, settings.Pair{Name: "requirepass", Value: "secret"})); len(list) > 0 {
+		t.Errorf("with a password: %s", list)
 	}
 }

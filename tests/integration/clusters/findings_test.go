@@ -28,3 +28,17 @@ func TestFindingsOfOtherNodes(t *testing.T) {
 	other.Kill()
 	await(`"survives":{"nodes":0,`, "does not answer", "fewer than 3 replicas serve shard 1")
 }
+
+func TestProtectedModeOnOneNode(t *testing.T) {
+	suite.Long(t, "nodes report once a second")
+	t.Parallel()
+	c := kit.StartTrio(t, kit.Binary)
+	asked := c.Nodes[0].Client()
+	found := func() bool { return strings.Contains(string(asked.Do("CLUSTER", "STATUS").Text), "protected-mode is ") }
+	for _, p := range c.Nodes[:2] {
+		p.Client().Want("+OK", "CONFIG", "SET", "protected-mode", "no")
+	}
+	kit.Until(t, "the forgotten node is a finding", found)
+	asked.Want("+OK", "ACL", "SETUSER", "default", ">secret")
+	kit.Until(t, "a password ends the finding", func() bool { return !found() })
+}

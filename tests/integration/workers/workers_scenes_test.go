@@ -108,7 +108,10 @@ func TestWorkerScenes(t *testing.T) {
 		t.Run("one address "+shards, func(t *testing.T) {
 			// The scene's own client needs cluster-forward, because it talks to a node.
 			c := kit.StartEach(t, kit.PlainBinary, func() []string {
-				return []string{"--include", conf, "--standalone-port", kit.FreePort(t), "--cluster-shards", shards, "--cluster-forward", "yes"}
+				return []string{
+					"--include", conf, "--standalone-port", kit.FreePort(t), "--http-port", kit.FreePort(t),
+					"--cluster-shards", shards, "--cluster-forward", "yes",
+				}
 			})
 			c.Replicated(kit.Must[int](t)(strconv.Atoi(shards)))
 			workersFailOver(t, c, c.Balance())
