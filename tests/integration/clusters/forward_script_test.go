@@ -43,7 +43,7 @@ func TestForwardedScriptRunsOnce(t *testing.T) {
 	}
 }
 
-// failOnce sends a pipeline with a call for each key, and checks that each runs once and answers text.
+// failOnce sends a pipeline with a call for each key. Each must run once, and answer text.
 func failOnce(t *testing.T, c *kit.Client, call [2]string, text string, keys []string) {
 	t.Helper()
 	var pipeline [][]string

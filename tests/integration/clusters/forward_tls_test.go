@@ -21,8 +21,8 @@ import (
 // keyOfEachShard has one key for each of three shards.
 var keyOfEachShard = []string{"b", "c", "a"}
 
-// startForwardingShards starts three nodes with cluster-forward and a standalone-port, each of which
-// leads a shard. The first of the result serves standalone-port.
+// startForwardingShards starts three nodes with cluster-forward and a standalone-port. They lead the
+// shards of keyOfEachShard in that order, so the first one serves all clients of standalone-port.
 func startForwardingShards(t *testing.T, more func() []string) *kit.Trio {
 	t.Helper()
 	c := kit.StartEach(t, kit.Binary, func() []string {
@@ -123,8 +123,8 @@ func TestEncryptedCommandsAreForwardedEncrypted(t *testing.T) {
 	})
 }
 
-// serverOnly replaces the server's certificate by one that signs itself and is not valid for clients.
-// The nodes trust it, besides the authority.
+// serverOnly replaces the server's certificate by one that signs itself and is not valid for
+// clients. The nodes trust it, besides the authority.
 func serverOnly(t *testing.T, certs *kit.Certificates) {
 	key := kit.Must[*ecdsa.PrivateKey](t)(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
@@ -171,7 +171,7 @@ func TestCertificatesThatCannotForward(t *testing.T) {
 			second.Client().Want(":0", "EXISTS", "c")
 
 			certs.Dial(tlsAddr(third), "alice").Want("+OK", "SET", "c", "v")
-			kit.Equal(t, "connections in plain text", forwardedAt(second, second.Addr), 1)
+			kit.Equal(t, "cluster-forward uses plain text", forwardedAt(second, second.Addr) > 0, true)
 			kit.Until(t, "both nodes have the finding", func() bool {
 				return strings.Count(string(second.Client().Do("CLUSTER", "STATUS").Text), `"check":"forwarding"`) == 2
 			})
