@@ -93,7 +93,14 @@ func emptied[T any](list []T) []T {
 }
 
 // Rollback restores the state of the last Savepoint. Observers are not notified.
-func (m *Machine) Rollback() {
+func (m *Machine) Rollback() { m.RollbackWith(func() {}) }
+
+// pacedKeys is after how many keys RollbackWith calls its function.
+const pacedKeys = 1024
+
+// RollbackWith is Rollback for a full process. Each restored key leaves garbage, so it calls pace now
+// and then, which may wait for the collector.
+func (m *Machine) RollbackWith(pace func()) {
 	s := &m.saved
 	s.on, m.last, m.source = false, nil, s.source
 	for _, undo := range slices.Backward(s.steps) {
@@ -108,7 +115,12 @@ func (m *Machine) Rollback() {
 		}
 	}
 	// The lists shrink as the keys return, so that the undo needs no more memory than the changes had.
+	restored := 0
 	for k := range s.keys.drain() {
+		restored++
+		if restored%pacedKeys == 0 {
+			pace()
+		}
 		k.now.saved = false
 		switch o := m.objectIn(k.home, k.now.key); {
 		case k.how == savedUndo:
@@ -128,6 +140,10 @@ func (m *Machine) Rollback() {
 		}
 	}
 	m.settle()
+	for len(m.recent) > maxRecent+pacedKeys {
+		m.packOldest(&m.recent, len(m.recent)-pacedKeys)
+		pace()
+	}
 	m.packOldest(&m.recent, maxRecent)
 	m.holds.list = s.holds
 	m.streamDue = 0 // unknown, so that AnyStreamDue looks again

@@ -1,5 +1,7 @@
 package shard
 
+import "github.com/streamd/streamd/server/internal/collector"
+
 // savepoint is the state of a shard at Savepoint, apart from its machine.
 type savepoint struct {
 	frame   int // length of the open frame at the savepoint
@@ -18,6 +20,6 @@ func (s *Shard) Release() { s.Machine.Release() }
 
 // Rollback ends the savepoint and undoes all changes since. None of them is logged.
 func (s *Shard) Rollback() {
-	s.Machine.Rollback()
+	s.Machine.RollbackWith(collector.Await)
 	s.frame, s.changes = s.frame[:s.saved.frame], s.saved.changes
 }
