@@ -9,6 +9,7 @@ import (
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -73,7 +74,7 @@ func debugHelp(c *command.Ctx, subs []debugSub) {
 func debugDigest(c *command.Ctx) {
 	var sum [20]byte
 	if shown := c.Node.Host.Shown(c.S); keyCount(shown) > 0 {
-		sum = machine.DigestAll(shown...)
+		sum = machine.DigestAllWith(collector.Await, shown...)
 	}
 	c.W.Simple(hex.EncodeToString(sum[:]))
 }

@@ -317,7 +317,11 @@ func (d *digest) total() (sum [20]byte) {
 func (m *Machine) Digest() [20]byte { return DigestAll(m) }
 
 // DigestAll is the Digest of one machine with the keys of all, which have no key in common.
-func DigestAll(machines ...*Machine) [20]byte {
+func DigestAll(machines ...*Machine) [20]byte { return DigestAllWith(func() {}, machines...) }
+
+// DigestAllWith is DigestAll for a full process, see RollbackWith.
+func DigestAllWith(pace func(), machines ...*Machine) [20]byte {
+	keys := 0
 	sum := digest{params: machines[0].params, policies: machines[0].encodePolicies(), libraries: machines[0].encodeLibraries()}
 	out := objectWriter{h: xxh3.New()}
 	var f Frozen // one for all keys: that much garbage would outrun the collector of a full process
@@ -325,6 +329,10 @@ func DigestAll(machines ...*Machine) [20]byte {
 		m.rollOutAll()
 		for i, d := range m.dbs {
 			d.keys.each(func(o *Object) {
+				keys++
+				if keys%pacedKeys == 0 {
+					pace()
+				}
 				f = o.view(i)
 				sum.add(out.object(&f))
 			})
