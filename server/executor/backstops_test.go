@@ -63,7 +63,7 @@ func TestCachesGiveWay(t *testing.T) {
 	r, text := newRig(t), strings.Repeat("x", 100<<10)
 	a := r.client("a")
 	loaded := strings.Trim(a.repeat(1, "SCRIPT", "LOAD", "return 7"), `"`)
-	r.talk("a: HELLO 3\na: CLIENT TRACKING ON")
+	r.talk("a: HELLO 3\na: CLIENT TRACKING ON\nidle: HELLO 3\nidle: CLIENT TRACKING ON")
 	for _, memory := range []int64{1 << 40, 1 << 20} {
 		r.memory = memory
 		got := a.repeat(30, "EVAL", fmt.Sprintf("local s = '#%d%s' return 1", memory, text), "0")
@@ -75,6 +75,9 @@ func TestCachesGiveWay(t *testing.T) {
 		if strings.Contains(got, "-OOM") || strings.Contains(got, "invalidate") == (memory > 1<<20) {
 			t.Errorf("in %d bytes: %.500s", memory, got)
 		}
+	}
+	if got := r.client("idle").heard(); strings.Contains(got, "invalidate") {
+		t.Errorf("a client without tracked keys got %.500s", got)
 	}
 	r.talk("b: EVALSHA " + loaded + " 0\nb< :7")
 }

@@ -312,7 +312,7 @@ func (ex *Executor) remember(c *call) {
 	tracking := ex.node.Tracking
 	tracking.Remember(s, keys)
 	if tracking.Keys() > fewKeys && !ex.pressure.mayRegister(keys, fewKeys) {
-		tracking.Flushed() // clients then drop their caches, which frees the table
+		tracking.Shed()
 	}
 }
 

@@ -258,6 +258,16 @@ func (t *Tracking) invalidate(k *tracked, by *Session) {
 	}
 }
 
+// Shed empties the table for lack of memory. A small table concerns only the clients that have keys
+// in it, so that idle ones are not told again and again.
+func (t *Tracking) Shed() {
+	if len(t.keys) > maxForgotten {
+		t.Flushed()
+		return
+	}
+	t.forget(0)
+}
+
 // Flushed tells every tracking client that all keys may have changed.
 func (t *Tracking) Flushed() {
 	var news invalidation
