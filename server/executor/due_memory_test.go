@@ -10,9 +10,8 @@ import (
 )
 
 // TestMovedEntriesTakeLittleMemory: while the entries of a small stream arrive or become dead
-// letters one by one, the memory stays close to what it was.
+// letters one by one, a crowded memory stays close to what it was.
 func TestMovedEntriesTakeLittleMemory(t *testing.T) {
-
 	for _, tt := range []struct {
 		name, group, add, step string
 		// The source keeps its oldest block whole, which may be half of a small stream.
@@ -37,6 +36,7 @@ func TestMovedEntriesTakeLittleMemory(t *testing.T) {
 					r.answerTo("XADD s " + options + " * f " + strings.Repeat("x", load.bytes))
 				}
 				before := r.node.Machine.SizeBytes()
+				r.answerTo(fmt.Sprint("CONFIG SET maxmemory ", r.ex.Memory().Used()/4*5))
 				for i := range load.entries {
 					if tt.step != "" {
 						r.answerTo(tt.step)

@@ -3,6 +3,7 @@ package executor
 import (
 	"time"
 
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
 )
@@ -167,6 +168,10 @@ func (ex *Executor) watchMemory() {
 	used := ex.memory.Used()
 	ex.node.Stats.Memory(used)
 	ex.memory.Tick(used, ex.uptime)
+	ample := !ex.memory.NearFull() && ex.memory.Stage() == room.Ample
+	for _, sh := range ex.shards {
+		sh.Machine.Ample = ample
+	}
 	shrinkScripts(ex.node.Scripts, ex.memory)
 }
 

@@ -52,6 +52,8 @@ type state struct {
 type Machine struct {
 	// Observer hears of changes and keyspace events; nil: nobody.
 	Observer Observer
+	// Ample says that memory is plentiful, so streams keep their unused buffers. It changes no data.
+	Ample bool
 	// NoTouch leaves idle times alone (CLIENT NO-TOUCH); set around Query.
 	NoTouch bool
 	// MayRead reports whether a query may tell of a key that it does not name; nil: of all. Set around Query.

@@ -43,7 +43,7 @@ func (l *lifeOf) bury(p *groups.Pending, reason string) bool {
 		return false
 	}
 	l.leave(p.ID)
-	l.o.Stream.Shrink()
+	shrink(l.m, l.o)
 	return true
 }
 

@@ -175,7 +175,7 @@ func promote(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64)
 		}
 	}
 	if moved {
-		o.Stream.Shrink()
+		shrink(m, o)
 	}
 	return n
 }

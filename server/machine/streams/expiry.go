@@ -75,7 +75,7 @@ func expire(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, l
 	if s.Len() < length {
 		m.Changed(op.DB, key, machine.Dirty)
 		if buriesExpired(o) {
-			s.Shrink()
+			shrink(m, o)
 		}
 	}
 	return n

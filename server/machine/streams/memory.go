@@ -95,6 +95,13 @@ func ExpiryPilesUp(o *machine.Object, nowMS int64) (piles bool) {
 	return piles
 }
 
+// shrink is called when entries have moved, which can double the memory of a small stream.
+func shrink(m *machine.Machine, o *machine.Object) {
+	if !m.Ample {
+		o.Stream.Shrink()
+	}
+}
+
 func buriesExpired(o *machine.Object) (found bool) {
 	o.Groups.EachBurying(func(*groups.Group) { found = true })
 	return found

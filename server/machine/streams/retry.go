@@ -189,7 +189,7 @@ func addAt(m *machine.Machine, op *machine.Op, key []byte, o *machine.Object, fi
 	}
 	addToTotals(m, o, fields, op.ClockMS())
 	entryAdded(m, op, key, o, nil)
-	o.Stream.Shrink()
+	shrink(m, o)
 	return true
 }
 
