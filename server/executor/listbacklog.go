@@ -27,10 +27,10 @@ type listBacklog struct {
 	until time.Duration // uptime at which `found` is out of date
 }
 
-// admits reports whether a command runs in spite of err, which says that it lacks memory. It may go as
-// far as a script that takes a job. maxmemory refuses it, as in Redis.
+// admits reports whether a command runs in spite of err, which says that it lacks memory. It may take
+// the memory that pops have freed. maxmemory refuses it, as in Redis.
 func (l *listBacklog) admits(c *call, err error, memory *memwatch.Watch, uptime time.Duration) bool {
-	if errors.Is(err, resp.ErrOOM) || memory.Used() > memwatch.ScriptDataBytes(memory, true) {
+	if errors.Is(err, resp.ErrOOM) || !memwatch.Regains(memory) {
 		return false
 	}
 	queuesJob := func(q session.Queued) bool { return mayAddJob(q.Spec.(*command.Spec)) }

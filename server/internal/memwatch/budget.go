@@ -46,3 +46,13 @@ func ScriptDataBytes(w *Watch, takesJob bool) int64 {
 	b.ProcessBytes += max(p.Live-p.Data-w.backPressure.besides, 0)
 	return b.ScriptDataBytes(takesJob)
 }
+
+// Regains reports whether a full process holds hardly more data than it did when it became full.
+func Regains(w *Watch) bool {
+	p := &w.process
+	ceiling := p.tightest.ProcessBytes
+	if p.full {
+		ceiling = max(ceiling, p.fullAt)
+	}
+	return w.Used() <= ceiling+room.RecordBytes
+}

@@ -18,6 +18,7 @@ type processMemory struct {
 	room.Process
 	budget   room.Budget // without MaxMemory
 	full     bool        // keys and values exceed the budget, and the log has said so
+	fullAt   int64       // their size when full last changed
 	nearFull bool        // they used more than half of it at the last tick
 
 	majorities map[*machine.Machine]int64 // see HeedMajorities
@@ -42,6 +43,7 @@ func (w *Watch) watchProcess(used int64, h collector.Heap) {
 		return
 	}
 	p.full = full
+	p.fullAt = used
 	if full {
 		w.options.Logger.Warn("nearly all memory is used: commands that need more are refused",
 			"keys", used, "most", p.tightest.ProcessBytes, "limit", p.tightest.Limit)

@@ -28,3 +28,6 @@ func (b Budget) ScriptDataBytes(takesJob bool) int64 {
 	}
 	return b.Above(Critical)
 }
+
+// RecordBytes is how much Records may add to the data of a full process.
+const RecordBytes = 256 << 10

@@ -178,7 +178,7 @@ func containerTable() table {
 		sharesOf("a [script](#scripts) that adds data is undone", func(limit int64) int64 {
 			return budgetAt(limit, 0).ScriptDataBytes(false)
 		}),
-		sharesOf("so is one that takes a job, and the [workers of lists](#workers-of-lists) are refused", func(limit int64) int64 {
+		sharesOf("so is one that takes a job", func(limit int64) int64 {
 			return budgetAt(limit, 0).ScriptDataBytes(true)
 		}),
 		from("a connection cannot [register](#transactions-and-connections) more", func(limit, used int64) bool {
@@ -211,6 +211,7 @@ func allowanceTable() table {
 		{"a delivery that copies its entries", fmt.Sprint("up to ", percent(b.ReplyBytes(0)-b.ReplyBytes(free/2), free/2),
 			" of the free memory, and at least ", sizeText(minReplyBytes))},
 		{"a result that is built without a check", "less than " + sizeText(MinAskedBytes)},
+		{"growth by the [workers of lists](#workers-of-lists)", sizeText(RecordBytes)},
 		{"a script", percent(heapBytes, free) + " of the free memory"},
 		{"each string of a script",
 			percent(stringBytes, free) + " of the free memory, and at least " + sizeText(minScriptBytes)},

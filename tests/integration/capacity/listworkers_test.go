@@ -47,31 +47,23 @@ func TestCeleryDrainsFullProcess(t *testing.T) {
 	}
 }
 
-// TestRecordsStopAtTheirLimits: only a backlog in lists lets them pass the stage full, never
-// maxmemory, and the server starts with all that they have added.
-func TestRecordsStopAtTheirLimits(t *testing.T) {
+// TestRecordsLeaveRoomForOtherWorkers: beside a backlog in lists, records must not take the memory
+// that the workers of streams and the next start need.
+func TestRecordsLeaveRoomForOtherWorkers(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
-	for name, c := range map[string]struct {
-		cgroup        bool
-		listMegabytes int
-		critical      bool
-	}{
-		"no backlog": {cgroup: true},
-		"backlog":    {cgroup: true, listMegabytes: 30, critical: true},
-		"maxmemory":  {listMegabytes: 30},
-	} {
-		t.Run(name, func(t *testing.T) {
-			nodes, client := memoryLimit{bytes: 128 << 20, cgroup: c.cgroup}.start(t)
-			addMegabytes(client, c.listMegabytes, "LPUSH celery")
-			addUntilRefused(client, "SET record:#", 1000)
-			info := client.Do("INFO", "memory").String()
-			if strings.Contains(info, "memory_stage:critical") != c.critical {
-				t.Errorf("SET was refused at %s", info)
-			}
-			keys := client.Do("DBSIZE").String()
-			nodes[0].Kill()
-			nodes[0].Start()
-			nodes[0].Eventually(keys, "DBSIZE")
-		})
-	}
+	nodes, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t)
+	addMegabytes(c, 30, "LPUSH celery")
+	addUntilRefused(c, "HSET record:# field", 1000)
+	keys := c.Do("DBSIZE").String()
+	nodes[0].Kill()
+	nodes[0].Start()
+	nodes[0].Eventually(keys, "DBSIZE")
+	nodes[0].Client().Want("+OK", "XGROUP", "CREATE", "s", "g", "0", "MKSTREAM")
+}
+
+func TestMaxmemoryRefusesRecords(t *testing.T) {
+	t.Parallel()
+	_, c := memoryLimit{bytes: 4 << 20}.start(t)
+	addUntilRefused(c, "LPUSH celery", 1000)
+	c.WantText("OOM", "HSET unacked tag job")
 }
