@@ -10,6 +10,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 )
 
@@ -143,6 +144,7 @@ func (s *Shard) encode(img *machine.Image, w io.Writer, lock sync.Locker, run Ru
 				return errSpoilt
 			}
 			runtime.Gosched() // let others take the lock
+			collector.Await() // unpacked keys leave garbage
 		}
 		lock.Lock()
 		img.Take(&keys)

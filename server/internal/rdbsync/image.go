@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -135,6 +136,7 @@ func (f *file) walk() error {
 	for i := range f.shards {
 		sh := &f.shards[i]
 		for walked := false; !walked; runtime.Gosched() { // let others take the lock
+			collector.Await() // unpacked keys leave garbage
 			f.host.Lock()
 			walked = sh.Step(stepKeys)
 			small, spoilt := sh.TakeSmall(), sh.Spoilt()
