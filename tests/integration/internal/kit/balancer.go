@@ -56,6 +56,14 @@ listen streamd
   default-server inter 1s fall 2 rise 1 on-marked-down shutdown-sessions
 `
 
+// relayRules are the head of its second part.
+const relayRules = `backend relays
+  option tcp-check
+  tcp-check send PING\r\n
+  tcp-check expect rstring ^[-+]
+  default-server inter 1s fall 2 rise 1
+`
+
 // Balance starts HAProxy before the standalone ports of the nodes, and returns its address.
 func (c *Trio) Balance() string { return c.balance("check") }
 
@@ -67,10 +75,15 @@ func (c *Trio) balance(check string) string {
 	t.Helper()
 	addr, file := FreeAddr(t), filepath.Join(t.TempDir(), "haproxy.cfg")
 	text := fmt.Appendf(nil, balancerRules, addr)
+	text = fmt.Appendf(text, "  acl some_fail nbsrv(relays) lt %d\n", len(c.Nodes))
+	relays := []byte(relayRules)
 	for i, p := range c.Nodes {
 		httpPort := p.Args[slices.Index(p.Args, "--http-port")+1]
 		text = fmt.Appendf(text, "  server %c %s %s port %s\n", 'a'+i, p.StandaloneAddr(), check, httpPort)
+		text = fmt.Appendf(text, "  use-server %c if some_fail { srv_is_up(relays/%[1]c) }\n", 'a'+i)
+		relays = fmt.Appendf(relays, "  server %c %s %s\n", 'a'+i, p.StandaloneAddr(), check)
 	}
+	text = append(text, relays...)
 	Equal(t, "error", os.WriteFile(file, text, 0o600), nil)
 	cmd := exec.Command(suite.Tool(t, "haproxy"), "-db", "-n", "400", "-f", file)
 	cmd.SysProcAttr = EndsWithTest(syscall.SysProcAttr{})
