@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/streamd/streamd/server/session"
 )
 
 const (
@@ -149,20 +152,29 @@ func (x *upstreamConn) shaken(h *handshake) {
 	x.flush()
 }
 
-// certificateTrouble returns why one of the two nodes has refused the other's certificate, or "". A
-// broken connection is no such reason: it must never lead to plain text.
-func (x *upstreamConn) certificateTrouble() string {
+// noteTLSFailure records that a tls-port cannot be reached, or that one of the two nodes has refused
+// the other's certificate. A connection that merely breaks must never lead to plain text.
+func (x *upstreamConn) noteTLSFailure() {
 	err := x.failed
 	if x.tls != nil && x.tls.ended != nil { // with TLS 1.3, a refusal comes after the handshake
 		err = x.tls.ended
 	}
 	alert, _ := errors.AsType[*net.OpError](err)
 	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
-	if x.id != 0 || !unverified && (alert == nil || alert.Op != "remote error") {
-		return ""
+	refused := unverified || alert != nil && alert.Op == "remote error"
+	unreachable := !x.reached && slices.ContainsFunc(unreachableErrors, func(e error) bool { return errors.Is(err, e) })
+	if !x.safe || x.id != 0 || !refused && !unreachable {
+		return
 	}
-	return fmt.Sprintf("%.200s", err)
+	f := &x.l.node.Forwarding
+	if f.TLSFailures == nil {
+		f.TLSFailures = map[string]session.TLSFailure{}
+	}
+	f.TLSFailures[x.node] = session.TLSFailure{Reason: fmt.Sprintf("%.200s", err), At: time.Now(), Unreachable: unreachable}
 }
+
+// unreachableErrors come from a port that is closed, or behind a firewall.
+var unreachableErrors = []error{errDialTimeout, unix.ECONNREFUSED, unix.EHOSTUNREACH}
 
 // gone returns how many bytes the other node may have received.
 func (x *upstreamConn) gone() int64 { return x.left + x.tls.begun() }

@@ -69,6 +69,7 @@ type upstreamConn struct {
 	push  bool // it is a push, which nobody here wants
 
 	events    uint32
+	reached   bool // the other node has accepted the socket
 	connected bool
 	ready     bool // in Loop.heard
 	writes    bool // in Loop.writing
@@ -144,6 +145,7 @@ func (x *upstreamConn) event(events uint32) {
 		case events&writable == 0:
 			return
 		}
+		x.reached = true
 		if x.safe {
 			x.shakeHands()
 			return
@@ -287,7 +289,7 @@ func (x *upstreamConn) greeted(piece []byte, first, done bool) {
 	if first && x.greet[0] == 'i' {
 		x.id, _ = resp.ParseInt(piece[1 : len(piece)-2])
 		if x.safe {
-			x.l.node.NoteTLS(x.node, "")
+			delete(x.l.node.Forwarding.TLSFailures, x.node)
 		}
 	}
 	if !done {

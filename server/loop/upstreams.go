@@ -108,9 +108,7 @@ func (l *Loop) lost(x *upstreamConn) {
 		}
 		l.deadAt[x.node] = time.Now()
 	}
-	if reason := x.certificateTrouble(); reason != "" {
-		l.node.NoteTLS(x.node, reason)
-	}
+	x.noteTLSFailure()
 	x.close()
 	if r != nil && r.upstream == x {
 		r.broken(why)

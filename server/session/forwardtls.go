@@ -1,11 +1,33 @@
 package session
 
 import (
+	"slices"
+	"time"
+
+	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/resp"
 )
 
-// tlsRetryMS is how long a node avoids TLS to another after their certificates have failed.
-const tlsRetryMS = 10_000
+// After a failure, a node avoids TLS to another for a while. A closed port may take long to fail.
+const (
+	retryCertificates = 10 * time.Second
+	retryPort         = time.Minute
+)
+
+// TLSFailure says why the last connection to another node's tls-port has failed.
+type TLSFailure struct {
+	Reason      string
+	At          time.Time
+	Unreachable bool // it has failed before the handshake
+}
+
+// TLSFailureOf returns a recent failure of a node that has been running ever since. So a restart
+// never leads to plain text. The caller holds the lock.
+func (f *Forwarding) TLSFailureOf(n *ClusterNode) (failure TLSFailure, ok bool) {
+	failure, ok = f.TLSFailures[n.ID]
+	older := func(l peer.LinkView) bool { return l.Since.Before(failure.At) }
+	return failure, ok && time.Since(failure.At) < retryPort && n.Connected && slices.ContainsFunc(n.Links, older)
+}
 
 // ForwardPort returns the port of a node to which the commands of s go. What came encrypted goes on
 // encrypted. If that is not possible, standalone-port refuses, and cluster-forward uses plain text.
@@ -15,30 +37,17 @@ func (n *Node) ForwardPort(s *Session, to *ClusterNode) (port int, secure bool, 
 	if secure || !s.TLS {
 		return port, secure, nil
 	}
-	reason := "that node has no tls-port"
-	if to.TLSPort != 0 {
-		failure, failed := n.Forwarding.TLSFailures[to.ID]
-		if !failed || n.Host.NowMS()-failure.AtMS > tlsRetryMS {
-			return to.TLSPort, true, nil
-		}
-		reason = failure.Reason
+	failure, failed := n.Forwarding.TLSFailureOf(to)
+	switch {
+	case to.TLSPort == 0:
+		failure.Reason = "that node has no tls-port"
+	case !failed, !failure.Unreachable && time.Since(failure.At) > retryCertificates:
+		return to.TLSPort, true, nil
+	case failure.Unreachable && s.Standalone: // the node may just have died, and the client waits for another
+		return to.TLSPort, true, nil
 	}
 	if s.Standalone {
-		return 0, false, resp.Error("ERR this command cannot be encrypted for the leader of its shard: " + reason).Safe()
+		return 0, false, resp.Error("ERR this command cannot be encrypted for the leader of its shard: " + failure.Reason).Safe()
 	}
 	return port, false, nil
-}
-
-// NoteTLS records why the certificates did not connect this node to another, or with "" that they
-// did. The caller holds the lock.
-func (n *Node) NoteTLS(node, failure string) {
-	f := &n.Forwarding
-	if failure == "" {
-		delete(f.TLSFailures, node)
-		return
-	}
-	if f.TLSFailures == nil {
-		f.TLSFailures = map[string]RelayFailure{}
-	}
-	f.TLSFailures[node] = RelayFailure{Reason: failure, AtMS: n.Host.NowMS()}
 }

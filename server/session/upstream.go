@@ -40,8 +40,8 @@ type Forwarding struct {
 	Bytes       atomic.Int64 // of commands not yet answered
 	Waiting     atomic.Int64 // clients for which there is no connection
 
-	// TLSFailures has the nodes to which the last handshake has failed, by id. The lock guards it.
-	TLSFailures map[string]RelayFailure
+	// TLSFailures has the nodes to which the last connection with TLS has failed, by id. The lock guards it.
+	TLSFailures map[string]TLSFailure
 }
 
 // Forwarded tells whether s is a forwarding node's.

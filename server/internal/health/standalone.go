@@ -34,9 +34,12 @@ func checkForwarding(s *server, found report) {
 	}
 	for i := range t.Nodes {
 		n := &t.Nodes[i]
-		f, failed := s.Forwarding.TLSFailures[n.ID]
+		f, failed := s.Forwarding.TLSFailureOf(n)
 		switch {
-		case failed && s.now.UnixMilli()-f.AtMS < relayFailureShownMS:
+		case failed && f.Unreachable:
+			found("the tls-port of node "+name(n)+" cannot be reached for forwarded commands: "+f.Reason,
+				"open that port between the nodes. "+untilEncrypted)
+		case failed:
 			found("forwarded commands cannot be encrypted for node "+name(n)+": "+f.Reason, certificateAdvice)
 		case s.Settings.Forward() && s.Settings.TLSPort() != 0 && n.TLSPort == 0 && n.Health == facts.Online && i != t.Self:
 			found("cluster-forward sends encrypted commands to node "+name(n)+" in plain text, because it has no tls-port",
@@ -45,5 +48,8 @@ func checkForwarding(s *server, found report) {
 	}
 }
 
-const certificateAdvice = "give each node `tls-ca-cert-file`, and a certificate that is valid for clients " +
-	"(`tls-client-cert-file`). Until then standalone-port refuses such commands, and cluster-forward may send them in plain text"
+const (
+	untilEncrypted    = "Until then such commands fail at standalone-port, and cluster-forward may send them in plain text"
+	certificateAdvice = "give each node `tls-ca-cert-file`, and a certificate that is valid for clients " +
+		"(`tls-client-cert-file`). " + untilEncrypted
+)

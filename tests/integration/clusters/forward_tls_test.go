@@ -178,3 +178,17 @@ func TestCertificatesThatCannotForward(t *testing.T) {
 		})
 	}
 }
+
+func TestTLSPortThatOtherNodesCannotReach(t *testing.T) {
+	suite.Long(t, "it starts a cluster")
+	t.Parallel()
+	certs := kit.NewCertificates(t, "alice")
+	c := startForwardingShards(t, func() []string {
+		return append(certs.Flags(kit.FreePort(t)), "--cluster-announce-tls-port", kit.FreePort(t))
+	})
+	client := certs.Dial(tlsAddr(c.Nodes[2]), "alice")
+	client.Want("+OK", "SET", "c", "v")
+	kit.Until(t, "the node has the finding", func() bool {
+		return strings.Contains(string(client.Do("CLUSTER", "STATUS").Text), `"check":"forwarding"`)
+	})
+}
