@@ -184,6 +184,7 @@ func (l *lifeOf) expired(p *groups.Pending) bool {
 func dropExpired(m *machine.Machine, db int, o *machine.Object, id stream.ID) {
 	if o.Stream.IsExpired(id) && !o.Groups.Pending(id) {
 		deleteEntry(m, o, id, stream.Deleted)
+		shrink(m, o)
 		m.Changed(db, []byte(o.Key()), machine.Dirty)
 	}
 }

@@ -23,6 +23,8 @@ func scriptOf(parts ...repeated) scriptStep { return scriptStep{parts: parts} }
 var keysThenDel = repeated{lua: `local keys = redis.call('KEYS', 'k:*')
 	for i = 1, #keys, 5000 do redis.call('DEL', unpack(keys, i, math.min(i + 4999, #keys))) end`}
 
+var expiryThatDeletes = timerKind{name: "expiry", options: "TTL 4s EXPIRED DLQ DELETEACKED yes", add: "XADD t:<n> * f <noise>"}
+
 // inputRows returns the piles of input with other sizes, because each size has its own buffers.
 func inputRows() (rows []programRow) {
 	for _, kind := range pileKinds {
@@ -49,6 +51,8 @@ func programRows() []programRow {
 		newProgramRow("undo_of_small_keys", 128,
 			repeated{command: "MSET [k:<n> <text>]", text: textOf(20), times: 1073, width: 1000},
 			scriptOf(repeated{command: "EXPIRE k:<n> 9999", times: 500_000})),
+		newProgramRow("letters_that_have_waited", 128,
+			timersStep{timerKind: expiryThatDeletes, streams: 500, messages: 16, messageBytes: 20_000}),
 		newProgramRow("remove_then_add_once", 128,
 			window,
 			scriptOf(dropOldest, repeated{command: window.command, text: kilobyte, first: 1e6, times: 150_000})),
