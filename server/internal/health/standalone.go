@@ -22,7 +22,8 @@ func checkStandalone(s *server, found report) {
 	if f := s.RelayFailure.Load(); f != nil && s.now.UnixMilli()-f.AtMS < relayFailureShownMS {
 		found("standalone-port cannot relay its clients: "+f.Reason,
 			"let this node reach the leader's client port. With TLS it needs `tls-ca-cert-file`, and a certificate "+
-				"that is valid for clients (`tls-client-cert-file`); the leader's log says why a handshake failed")
+				"that is valid for clients (`tls-client-cert-file` and `tls-client-key-file`); "+
+				"the leader's log says why a handshake failed")
 	}
 }
 
@@ -51,5 +52,5 @@ func checkForwarding(s *server, found report) {
 const (
 	untilEncrypted    = "Until then such commands fail at standalone-port, and cluster-forward may send them in plain text"
 	certificateAdvice = "give each node `tls-ca-cert-file`, and a certificate that is valid for clients " +
-		"(`tls-client-cert-file`). " + untilEncrypted
+		"(`tls-client-cert-file` and `tls-client-key-file`). " + untilEncrypted
 )
