@@ -50,12 +50,15 @@ var limitCheckedMS atomic.Int64
 
 // Await collects garbage if the process has outgrown Go's memory limit. It is cheap otherwise. Code
 // that applies a log calls it between ops.
-func Await() {
+func Await() { AwaitAbove(0) }
+
+// AwaitAbove is Await for a process that may hold so many bytes, even beyond that limit.
+func AwaitAbove(bytes int64) {
 	nowMS := time.Now().UnixMilli()
 	if limitCheckedMS.Load() == nowMS {
 		return
 	}
-	if p := ReadProcess(); p.Resident > p.Limit && ReadHeap().worthWaiting(p.Limit) {
+	if p := ReadProcess(); p.Resident > max(p.Limit, bytes) && ReadHeap().worthWaiting(p.Limit) {
 		Collect()
 		return
 	}

@@ -56,9 +56,14 @@ func (w *Watch) watchProcess(used int64, h collector.Heap) {
 // ProcessFull reports whether keys and values use all that the limit of the process leaves them.
 func (w *Watch) ProcessFull() bool { return w.process.tightest.Stage(w.Used()) >= room.Full }
 
-// CollectIfFull calls collector.Await if the process is full. That stops all commands for a moment.
+// CollectIfFull calls collector.Await if the process is full, or if its garbage has taken it to
+// room.Brink. That stops all commands for a moment.
 func (w *Watch) CollectIfFull() {
-	if w.process.full {
+	switch p := &w.process; {
+	case p.full:
 		collector.Await()
+	case p.nearFull:
+		brink, _ := room.Brink(p.Limit)
+		collector.AwaitAbove(brink)
 	}
 }
