@@ -192,6 +192,9 @@ func toolsWithoutMajority(t *testing.T, alone, other *kit.Process) {
 	const notReady = 4
 	alone.ToolSays(notReady, "waits for the cluster", "ping")
 	alone.ToolSays(notReady, "not heard yet", "status", "--check")
+	if code, printed := kit.RunStreamd(t, "queues", "--addr", alone.Addr); code == 0 {
+		t.Errorf("queues takes its list for complete: %s", printed)
+	}
 	kit.WantRun(t, 0, kit.PortIn(other.Addr), "cluster", "nodes", "--addr", alone.Addr)
 
 	source := kit.StartTCP(t, kit.Binary)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/streamd/streamd/cmd/streamd/internal/clusterctl"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
+	"github.com/streamd/streamd/resp"
 )
 
 // Queue is a row of XQUEUES: names and values in the server's order. Later releases may add names.
@@ -95,8 +96,10 @@ func eachDatabase(c *connect.Conn, reset func(), visit func(*connect.Conn) error
 		return err
 	}
 	switch info, err := c.Info("keyspace", "cluster"); {
-	case err != nil, info["cluster_waiting_for"] != "" && info["cluster_shard0"] == "": // no shards yet
+	case err != nil:
 		return err
+	case info["cluster_waiting_for"] != "" && info["cluster_shard0"] == "":
+		return resp.Error("CLUSTERDOWN this node knows no shards yet: it waits for " + info["cluster_waiting_for"])
 	case info["cluster_enabled"] != "1":
 		return visitAll(c)
 	}
