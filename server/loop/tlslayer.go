@@ -166,11 +166,11 @@ func (x *upstreamConn) noteTLSFailure() {
 	if !x.safe || x.id != 0 || !refused && !unreachable {
 		return
 	}
-	f := &x.l.node.Forwarding
-	if f.TLSFailures == nil {
-		f.TLSFailures = map[string]session.TLSFailure{}
+	n := x.l.node
+	if n.TLSFailures == nil {
+		n.TLSFailures = map[string]session.TLSFailure{}
 	}
-	f.TLSFailures[x.node] = session.TLSFailure{Reason: fmt.Sprintf("%.200s", err), At: time.Now(), Unreachable: unreachable}
+	n.TLSFailures[x.node] = session.TLSFailure{Reason: fmt.Sprintf("%.200s", err), At: time.Now(), Unreachable: unreachable}
 }
 
 // unreachableErrors come from a port that is closed, or behind a firewall.

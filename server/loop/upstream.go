@@ -289,7 +289,7 @@ func (x *upstreamConn) greeted(piece []byte, first, done bool) {
 	if first && x.greet[0] == 'i' {
 		x.id, _ = resp.ParseInt(piece[1 : len(piece)-2])
 		if x.safe {
-			delete(x.l.node.Forwarding.TLSFailures, x.node)
+			delete(x.l.node.TLSFailures, x.node)
 		}
 	}
 	if !done {

@@ -23,10 +23,10 @@ type TLSFailure struct {
 
 // TLSFailureOf returns a recent failure of a node that has been running ever since. So a restart
 // never leads to plain text. The caller holds the lock.
-func (f *Forwarding) TLSFailureOf(n *ClusterNode) (failure TLSFailure, ok bool) {
-	failure, ok = f.TLSFailures[n.ID]
+func (n *Node) TLSFailureOf(to *ClusterNode) (failure TLSFailure, ok bool) {
+	failure, ok = n.TLSFailures[to.ID]
 	older := func(l peer.LinkView) bool { return l.Since.Before(failure.At) }
-	return failure, ok && time.Since(failure.At) < retryPort && n.Connected && slices.ContainsFunc(n.Links, older)
+	return failure, ok && time.Since(failure.At) < retryPort && to.Connected && slices.ContainsFunc(to.Links, older)
 }
 
 // ForwardPort returns the port of a node to which the commands of s go. What came encrypted goes on
@@ -37,7 +37,7 @@ func (n *Node) ForwardPort(s *Session, to *ClusterNode) (port int, secure bool, 
 	if secure || !s.TLS {
 		return port, secure, nil
 	}
-	failure, failed := n.Forwarding.TLSFailureOf(to)
+	failure, failed := n.TLSFailureOf(to)
 	switch {
 	case to.TLSPort == 0:
 		failure.Reason = "that node has no tls-port"

@@ -74,6 +74,8 @@ type Node struct {
 	// Relayed counts the clients of standalone-port that this node relays, or that wait for a leader.
 	// It needs no lock.
 	Relayed atomic.Int64
+	// TLSFailures has the nodes to which the last forwarding with TLS has failed, by id.
+	TLSFailures map[string]TLSFailure
 	// RelayFailure is nil unless the last client could not be relayed.
 	RelayFailure atomic.Pointer[RelayFailure]
 	// CatchUp waits until the replicas here have all writes that were answered before. It is called

@@ -34,14 +34,11 @@ type ParkedRequest struct {
 	Moved bool // its wait here has ended without a reply: the connection offers it again
 }
 
-// Forwarding counts what this node has at others, for all sessions. Its counters need no lock.
+// Forwarding counts what this node has at others, for all sessions. It needs no lock.
 type Forwarding struct {
 	Connections atomic.Int64 // to other nodes
 	Bytes       atomic.Int64 // of commands not yet answered
 	Waiting     atomic.Int64 // clients for which there is no connection
-
-	// TLSFailures has the nodes to which the last connection with TLS has failed, by id. The lock guards it.
-	TLSFailures map[string]TLSFailure
 }
 
 // Forwarded tells whether s is a forwarding node's.

@@ -35,7 +35,7 @@ func checkForwarding(s *server, found report) {
 	}
 	for i := range t.Nodes {
 		n := &t.Nodes[i]
-		f, failed := s.Forwarding.TLSFailureOf(n)
+		f, failed := s.TLSFailureOf(n)
 		switch {
 		case failed && f.Unreachable:
 			found("the tls-port of node "+name(n)+" cannot be reached for forwarded commands: "+f.Reason,
