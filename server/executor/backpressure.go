@@ -89,7 +89,10 @@ func (b *backPressure) refuses(m *machine.Machine, db int) error {
 // roomToAdd returns the error for a command with DenyOOM, nil if memory and disk have room for it.
 // spec describes the command of c, or a command that its script calls.
 func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
-	err := b.diskRefuses(c.shard.Machine)
+	var err error
+	if b.space.MayRefuse(b.spill.Behind()) {
+		err = b.diskRefuses(c.shard.Machine)
+	}
 	if err == nil {
 		return b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
 	}

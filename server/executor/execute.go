@@ -177,24 +177,30 @@ type opOutcome struct {
 	aside  func() func(*resp.Writer)
 }
 
+// stop ends an op before it has run: it waits for memory, or gets err.
+func (out *opOutcome) stop(w *resp.Writer, err error) {
+	if err == errAwaitsResults {
+		*out = opOutcome{res: machine.Empty, waits: true}
+		return
+	}
+	w.Error(err)
+}
+
 // applyOp is the part of runOp that savepoints can undo.
 func (ex *Executor) applyOp(c *call, out *opOutcome) {
 	s, sh, op := c.s, c.shard, &c.op
 	step := &opSteps[op.Kind]
-	var err error
 	if step.before != nil {
-		err = step.before(ex, c)
-	}
-	if err == nil && need.Grows(op.Kind) {
-		err = roomForResult(ex, c, op, sh)
-	}
-	if err != nil {
-		if err == errAwaitsResults {
-			*out = opOutcome{res: machine.Empty, waits: true}
+		if err := step.before(ex, c); err != nil {
+			out.stop(&s.W, err)
 			return
 		}
-		s.W.Error(err)
-		return
+	}
+	if need.Grows(op.Kind) {
+		if err := roomForResult(ex, c, op, sh); err != nil {
+			out.stop(&s.W, err)
+			return
+		}
 	}
 	if s.Task.Prepares() {
 		op.Draft = ex.tasks.bySession[s].prepared.draft

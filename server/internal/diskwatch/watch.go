@@ -164,10 +164,13 @@ func (w *Watch) outlook(files room.Files, disk room.Disk, unused int64) room.Out
 	}
 }
 
+// MayRefuse is the part of Refuses that every addition pays for.
+func (w *Watch) MayRefuse(behind bool) bool { return w.stage >= room.Full || behind }
+
 // Refuses returns the error for commands that add data to m, nil if the disks take it. behind says
 // that additions wait for bundles.
 func (w *Watch) Refuses(m *machine.Machine, behind bool) error {
-	if w.stage < room.Full && !behind {
+	if !w.MayRefuse(behind) {
 		return nil
 	}
 	for _, sh := range w.host.Shards() {

@@ -58,7 +58,7 @@ type Payment struct {
 
 // Arrives notes a command, even if it is then refused.
 func (p *Payment) Arrives(w Work) {
-	if w.OnDisk(Overfull) == Stops {
+	if !p.added && w.OnDisk(Overfull) == Stops {
 		p.added = true
 	}
 }
