@@ -60,7 +60,7 @@ func (t *T) EncodeTo(w io.Writer) error {
 	if _, err := w.Write(b); err != nil {
 		return err
 	}
-	b = make([]byte, 0, runBytes+runBytes/8)
+	b = make([]byte, 0, min(runBytes+runBytes/8, t.SizeBytes()))
 	var length [binary.MaxVarintLen64]byte
 	flush := func() error {
 		_, err := w.Write(binary.AppendUvarint(length[:0], uint64(len(b))))
