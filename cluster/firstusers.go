@@ -90,7 +90,9 @@ func (n *Node) admitUsers(ctx context.Context, joining facts.NodeUsers) error {
 	if n.options.Configured == nil && n.firstUsers == nil {
 		return nil
 	}
-	if err := n.untilState(ctx, 0, func(*metaState) bool { return n.current.Load() }); err != nil {
+	// Until a founder has added itself, no member would count as protected.
+	known := func(s *metaState) bool { return n.current.Load() && len(s.members()) > 0 }
+	if err := n.untilState(ctx, 0, known); err != nil {
 		return fmt.Errorf("the users of the cluster are not known yet: %w", err)
 	}
 	state := n.host.committed.Load()
