@@ -233,7 +233,7 @@ func (c *conn) execute() {
 	if c.newcomer != nil && !c.s.CloseAfter {
 		c.takeGreeting()
 	}
-	if (c.eof || c.ending) && !c.s.CloseAfter && !c.s.Task.Prepares() && !c.waitsBriefly() && (c.parked && !c.forwarder.busy() || c.forwarder.blocks()) {
+	if (c.eof || c.ending) && c.mayAbandon() {
 		c.abandon()
 		return
 	}
@@ -296,6 +296,15 @@ func (c *conn) execute() {
 
 // waitsBriefly reports whether a command is parked that a half-closed connection still gets answered.
 func (c *conn) waitsBriefly() bool { return c.s.Task.Loads() || c.s.FollowerReads.Waiting }
+
+// mayAbandon reports whether a connection that ends may give up what it waits for.
+func (c *conn) mayAbandon() bool {
+	if c.s.CloseAfter || c.s.Task.Prepares() || c.waitsBriefly() {
+		return false
+	}
+	waitsHere := c.parked && !c.forwarder.busy()
+	return waitsHere || c.forwarder.blocks()
+}
 
 // one parses and carries out one request; more is false when the input is used up or the connection must wait. cost is the
 // bytes read and written: what a round grants to one connection.
