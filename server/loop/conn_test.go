@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/executor"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -14,7 +13,7 @@ func TestHTTPIsLoggedOnceForAllLoops(t *testing.T) {
 	logger := slog.New(slog.DiscardHandler)
 	var loops []*Loop
 	for range 3 {
-		l, err := New(new(executor.Executor), nil, settings.New(), logger, false)
+		l, err := New(nil, nil, settings.New(), logger, false)
 		if err != nil {
 			t.Fatal(err)
 		}
