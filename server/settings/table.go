@@ -200,7 +200,13 @@ func monitoringRows() []Row {
 		{Name: "metrics-without-login", Kind: Choice, Default: "no", Values: []string{"no", "totals", "streams"}, Doc: "What `/metrics` tells everybody who can reach it, encrypted or not: nothing, all figures but those of single streams, or these and the names of streams and groups too. A client that logs in sees what its user may.", word: func(s *Settings) *atomic.Int64 { return &s.metricsWithoutLogin }},
 		{Name: "latency-tracking", Kind: Bool, Default: "yes", Doc: "Keep histograms of command times for LATENCY HISTOGRAM and INFO latencystats.", word: func(s *Settings) *atomic.Int64 { return &s.latencyTracking }},
 		{Name: "latency-tracking-info-percentiles", Kind: Percents, Default: "50 99 99.9", Doc: "Percentiles of command times that INFO latencystats shows."},
-		{Name: "notify-keyspace-events", Kind: Events, Doc: "Classes of events to publish: `K` and `E` choose the channels, `STIV` those that name the fields of hashes too, `g$lshzxetdnmocab` the events, `w` those of retries that fall due, `A` means `g$lshztdxeab`."},
+		{
+			Name: "notify-keyspace-events",
+			Kind: Events,
+			Doc: "Classes of events to publish: `K` and `E` choose the channels, " +
+				"`STIV` those that name the fields of hashes too, `g$lshzxetdnmocab` the events, " +
+				"`w` those of retries that fall due, `A` means `g$lshztdxeab`.",
+		},
 	}
 }
 
