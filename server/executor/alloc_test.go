@@ -6,10 +6,14 @@ import (
 	"testing"
 )
 
+// newAllocRig returns a rig whose log never syncs by itself. AllocsPerRun counts all goroutines, and
+// a sync of the file system in memory allocates a copy of what was written.
+func newAllocRig(t *testing.T) *rig { return newRig(t, "appendfsync", "no") }
+
 // TestExecuteAllocatesNothing states the budget of whole commands, from the read buffer to the replies and the frame: nothing,
 // but for what stored entries take now and then.
 func TestExecuteAllocatesNothing(t *testing.T) {
-	r := newRig(t)
+	r := newAllocRig(t)
 	c := r.client("c")
 	for i := range 3000 {
 		r.say("c", fmt.Sprintf("XADD s %d-0 f %0100d", i+1, i))

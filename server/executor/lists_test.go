@@ -94,7 +94,7 @@ func TestManyWait(t *testing.T) {
 
 // TestQueuesAllocateNothing: pushing to and popping from an existing list allocates nothing.
 func TestQueuesAllocateNothing(t *testing.T) {
-	r := newRig(t)
+	r := newAllocRig(t)
 	c, text := r.client("c"), fmt.Sprintf("%0100d", 1)
 	for range 3000 {
 		r.say("c", "RPUSH l "+text)

@@ -159,7 +159,7 @@ func TestBlockedReadersOfRoutedGroups(t *testing.T) {
 // TestScriptCopiesFewGroups: the savepoint of a script shares all groups, and its XADD copies only
 // those that the entry concerns.
 func TestScriptCopiesFewGroups(t *testing.T) {
-	r := newRig(t)
+	r := newAllocRig(t)
 	for i := range 1000 {
 		r.say("a", fmt.Sprintf("XGROUP CREATE s g%d $ MKSTREAM FILTER .t==%[1]d", i))
 	}
