@@ -76,6 +76,7 @@ type Loop struct {
 	waiting       []*forwarder          // likewise, but no upstream
 	delayed       []*forwarder          // have refused commands that are to be offered again
 	deadAt        map[string]time.Time  // when a node could not be reached; by ClusterNode.ID
+	secureDials   map[string]int        // encrypted upstreams that are not yet connected; by ClusterNode.ID
 	lookedAt      time.Time             // when upstreams were last looked after
 
 	growing []*conn // a goroutine makes their input buffers larger, one of

@@ -144,6 +144,7 @@ func (x *upstreamConn) shaken(h *handshake) {
 		return
 	}
 	x.fd, x.tls, x.connected, x.events = h.fd, h.layer, true, readable|halfEnded
+	x.l.secureDials[x.node]--
 	x.l.upstreams[x.fd] = x
 	if err := x.l.poller.add(x.fd, x.events); err != nil {
 		x.fail(err)
@@ -153,7 +154,8 @@ func (x *upstreamConn) shaken(h *handshake) {
 }
 
 // noteTLSFailure records that a tls-port cannot be reached, or that one of the two nodes has refused
-// the other's certificate. A connection that merely breaks must never lead to plain text.
+// the other's certificate. A slow handshake, or a connection that breaks after it, must never lead
+// to plain text.
 func (x *upstreamConn) noteTLSFailure() {
 	err := x.failed
 	if x.tls != nil && x.tls.ended != nil { // with TLS 1.3, a refusal comes after the handshake
@@ -162,7 +164,7 @@ func (x *upstreamConn) noteTLSFailure() {
 	alert, _ := errors.AsType[*net.OpError](err)
 	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
 	refused := unverified || alert != nil && alert.Op == "remote error"
-	unreachable := !x.reached && slices.ContainsFunc(unreachableErrors, func(e error) bool { return errors.Is(err, e) })
+	unreachable := !x.connected && slices.ContainsFunc(unreachableErrors, func(e error) bool { return errors.Is(err, e) })
 	if !x.safe || x.id != 0 || !refused && !unreachable {
 		return
 	}
@@ -173,8 +175,9 @@ func (x *upstreamConn) noteTLSFailure() {
 	n.TLSFailures[x.node] = session.TLSFailure{Reason: fmt.Sprintf("%.200s", err), At: time.Now(), Unreachable: unreachable}
 }
 
-// unreachableErrors come from a port that is closed, or behind a firewall.
-var unreachableErrors = []error{errDialTimeout, unix.ECONNREFUSED, unix.EHOSTUNREACH}
+// unreachableErrors come from a port that is closed, behind a firewall, or behind a proxy that
+// hangs up.
+var unreachableErrors = []error{errDialTimeout, unix.ECONNREFUSED, unix.EHOSTUNREACH, unix.ECONNRESET, io.EOF}
 
 // gone returns how many bytes the other node may have received.
 func (x *upstreamConn) gone() int64 { return x.left + x.tls.begun() }

@@ -69,7 +69,6 @@ type upstreamConn struct {
 	push  bool // it is a push, which nobody here wants
 
 	events    uint32
-	reached   bool // the other node has accepted the socket
 	connected bool
 	ready     bool // in Loop.heard
 	writes    bool // in Loop.writing
@@ -82,6 +81,13 @@ type upstreamConn struct {
 // dial begins a connection. What goes wrong shows when the upstream is looked after.
 func (l *Loop) dial(node string, addr netip.AddrPort, secure bool) *upstreamConn {
 	x := &upstreamConn{l: l, fd: -1, safe: secure, node: node, since: time.Now()}
+	if l.upstreams == nil {
+		l.upstreams = make(map[int]*upstreamConn)
+		l.secureDials = make(map[string]int)
+	}
+	if secure {
+		l.secureDials[node]++
+	}
 	family := unix.AF_INET
 	var to unix.Sockaddr
 	if ip := addr.Addr().Unmap(); ip.Is4() {
@@ -95,9 +101,6 @@ func (l *Loop) dial(node string, addr netip.AddrPort, secure bool) *upstreamConn
 		return x
 	}
 	x.fd = fd
-	if l.upstreams == nil {
-		l.upstreams = make(map[int]*upstreamConn)
-	}
 	l.upstreams[fd] = x
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
 	_ = GiveUpAfter(fd, deposedPatience)
@@ -145,7 +148,6 @@ func (x *upstreamConn) event(events uint32) {
 		case events&writable == 0:
 			return
 		}
-		x.reached = true
 		if x.safe {
 			x.shakeHands()
 			return
@@ -326,6 +328,9 @@ func (x *upstreamConn) close() {
 		return
 	}
 	x.closed = true
+	if x.safe && !x.connected {
+		x.l.secureDials[x.node]--
+	}
 	if x.fd >= 0 {
 		delete(x.l.upstreams, x.fd)
 		x.tls.close(&x.l.scratch, x.fd)

@@ -9,12 +9,20 @@ import (
 // deadFor is how long nobody tries to reach a node that somebody has just tried to: many clients want to.
 const deadFor = 20 * time.Millisecond
 
+// maxSecureDials bounds the encrypted connections that a loop is making to one node. Hundreds of
+// handshakes at once would all miss dialTimeout. Further clients take the first that become idle.
+const maxSecureDials = 64
+
 // upstreamFor gives r an upstream to its node, or has it wait for one. Under the lock.
 func (l *Loop) upstreamFor(r *forwarder) bool {
 	x := l.idleUpstream(r)
 	if x == nil {
 		if time.Since(l.deadAt[r.node]) < deadFor {
 			r.broken(errDialTimeout)
+			return false
+		}
+		if r.secure && l.secureDials[r.node] >= maxSecureDials {
+			r.wait()
 			return false
 		}
 		counter, limit := &l.node.Forwarding.Connections, l.settings.ForwardConnections()
@@ -33,6 +41,10 @@ func (l *Loop) upstreamFor(r *forwarder) bool {
 	x.r, r.upstream, r.wanted = r, x, time.Time{}
 	x.deposed = time.Time{}
 	return true
+}
+
+func (l *Loop) upstreamsUsedUp() bool {
+	return l.node.Forwarding.Connections.Load() >= l.settings.ForwardConnections()
 }
 
 // idleUpstream takes the best idle upstream to the node of r: one that is as its session wants it, else the one used last.
@@ -127,7 +139,8 @@ func (l *Loop) checkUpstreams() {
 	}
 	l.lookedAt = now
 	l.poller.alarm(now, upstreamEvery)
-	wanted := l.node.Forwarding.Waiting.Load() > 0 // by clients of other loops: those of this one take what is idle here
+	// Clients of other loops may want the places. Those of this one take what is idle here.
+	wanted := l.node.Forwarding.Waiting.Load() > 0 && l.upstreamsUsedUp()
 	for len(l.idleUpstreams) > 0 && (wanted || now.Sub(l.idleUpstreams[0].since) > keepIdle) {
 		x := l.idleUpstreams[0]
 		l.idleUpstreams = l.idleUpstreams[1:]
@@ -219,7 +232,7 @@ func (l *Loop) retryWaiting() {
 			r.wait()
 		default:
 			r.pump()
-			none = r.waiting
+			none = r.waiting && l.upstreamsUsedUp()
 		}
 	}
 }

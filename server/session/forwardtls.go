@@ -18,7 +18,7 @@ const (
 type TLSFailure struct {
 	Reason      string
 	At          time.Time
-	Unreachable bool // it has failed before the handshake
+	Unreachable bool // no certificate is to blame
 }
 
 // TLSFailureOf returns a recent failure of a node that has been running ever since. So a restart

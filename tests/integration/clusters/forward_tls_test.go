@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"math/big"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -180,15 +181,52 @@ func TestCertificatesThatCannotForward(t *testing.T) {
 }
 
 func TestTLSPortThatOtherNodesCannotReach(t *testing.T) {
-	suite.Long(t, "it starts a cluster")
+	suite.Long(t, "it starts clusters")
 	t.Parallel()
+	t.Run("closed", func(t *testing.T) { forwardBesideTLSPort(t, kit.FreePort(t)) })
+	t.Run("a proxy hangs up", func(t *testing.T) {
+		port := kit.FreePort(t)
+		proxy := kit.Must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:"+port))
+		defer proxy.Close()
+		go func() {
+			for conn, err := proxy.Accept(); err == nil; conn, err = proxy.Accept() {
+				_ = conn.Close()
+			}
+		}()
+		forwardBesideTLSPort(t, port)
+	})
+}
+
+func forwardBesideTLSPort(t *testing.T, port string) {
 	certs := kit.NewCertificates(t, "alice")
 	c := startForwardingShards(t, func() []string {
-		return append(certs.Flags(kit.FreePort(t)), "--cluster-announce-tls-port", kit.FreePort(t))
+		return append(certs.Flags(kit.FreePort(t)), "--cluster-announce-tls-port", port)
 	})
 	client := certs.Dial(tlsAddr(c.Nodes[2]), "alice")
 	client.Want("+OK", "SET", "c", "v")
 	kit.Until(t, "the node has the finding", func() bool {
 		return strings.Contains(string(client.Do("CLUSTER", "STATUS").Text), `"check":"forwarding"`)
 	})
+}
+
+// A handshake for each client would take longer than any of them may wait.
+func TestBurstSharesEncryptedUpstreams(t *testing.T) {
+	suite.VeryLong(t, "it makes a thousand handshakes")
+	t.Setenv("GOMAXPROCS", "2") // each event loop has its own upstreams
+	certs := kit.NewCertificates(t, "alice")
+	c := startForwardingShards(t, func() []string { return certs.Flags(kit.FreePort(t)) })
+	clients := make([]*kit.Client, 800)
+	for i := range clients {
+		clients[i] = certs.Dial(tlsAddr(c.Nodes[0]), "alice")
+		clients[i].Want("+PONG", "PING")
+	}
+	for _, client := range clients {
+		client.Send("GET", "c")
+	}
+	for _, client := range clients {
+		kit.Equal(t, "error", client.Read().Err(), nil)
+	}
+	if n := forwardedAt(c.Nodes[1], tlsAddr(c.Nodes[1])); n > len(clients)/2 {
+		t.Errorf("%d clients have made %d connections to the leader", len(clients), n)
+	}
 }
