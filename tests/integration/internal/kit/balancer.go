@@ -75,12 +75,13 @@ func (c *Trio) balance(check string) string {
 	t.Helper()
 	addr, file := FreeAddr(t), filepath.Join(t.TempDir(), "haproxy.cfg")
 	text := fmt.Appendf(nil, balancerRules, addr)
+	text = fmt.Appendf(text, "  acl all_live nbsrv(streamd) eq %d\n", len(c.Nodes))
 	text = fmt.Appendf(text, "  acl some_fail nbsrv(relays) lt %d\n", len(c.Nodes))
 	relays := []byte(relayRules)
 	for i, p := range c.Nodes {
 		httpPort := p.Args[slices.Index(p.Args, "--http-port")+1]
 		text = fmt.Appendf(text, "  server %c %s %s port %s\n", 'a'+i, p.StandaloneAddr(), check, httpPort)
-		text = fmt.Appendf(text, "  use-server %c if some_fail { srv_is_up(relays/%[1]c) }\n", 'a'+i)
+		text = fmt.Appendf(text, "  use-server %c if all_live some_fail { srv_is_up(relays/%[1]c) }\n", 'a'+i)
 		relays = fmt.Appendf(relays, "  server %c %s %s\n", 'a'+i, p.StandaloneAddr(), check)
 	}
 	text = append(text, relays...)
