@@ -25,6 +25,14 @@ var keysThenDel = repeated{lua: `local keys = redis.call('KEYS', 'k:*')
 
 var expiryThatDeletes = timerKind{name: "expiry", options: "TTL 4s EXPIRED DLQ DELETEACKED yes", add: "XADD t:<n> * f <noise>"}
 
+// slowerSchedules lets a small machine keep up with as many schedules as a shard accepts.
+var slowerSchedules = timerKind{
+	name:    "slower schedule",
+	options: "DELETEACKED yes",
+	add:     "XADD t:<n> * f v",
+	start:   "XSCHEDULE SET t:<n> often EVERY 3s * f <noise>",
+}
+
 // inputRows returns the piles of input with other sizes, because each size has its own buffers.
 func inputRows() (rows []programRow) {
 	for _, kind := range pileKinds {
@@ -53,6 +61,10 @@ func programRows() []programRow {
 			scriptOf(repeated{command: "EXPIRE k:<n> 9999", times: 500_000})),
 		newProgramRow("letters_that_have_waited", 128,
 			timersStep{timerKind: expiryThatDeletes, streams: 500, messages: 16, messageBytes: 20_000}),
+		newProgramRow("all_schedules", 256,
+			timersStep{timerKind: slowerSchedules, streams: 10_000, messages: 8, messageBytes: 4000}),
+		newProgramRow("all_schedules_on_disk", 128,
+			timersStep{timerKind: slowerSchedules, streams: 10_000, messages: 1, messageBytes: 4000}).withDisk(),
 		newProgramRow("remove_then_add_once", 128,
 			window,
 			scriptOf(dropOldest, repeated{command: window.command, text: kilobyte, first: 1e6, times: 150_000})),

@@ -82,7 +82,9 @@ func (s timersStep) play(r *programRun) error {
 			return err
 		}
 	}
-	if _, err := s.forEach(r, "DEL t:<n> {t:<n>}:dead"); err != nil {
+	// Behind more timed work than the machine can do, each command waits for a turn.
+	removal := repeated{command: "DEL [t:<n> {t:<n>}:dead]", times: s.streams/100 + 1, width: 100}
+	if _, err := r.send(r.main, removal.commands(0)); err != nil {
 		return err
 	}
 	if _, err := r.must("XPOLICY", "DEL", "timers"); err != nil {
