@@ -14,8 +14,11 @@ type Scanner struct {
 	bulk  int64 // bytes still missing of a string, its CR LF included
 }
 
-// maxReplyLine bounds what is not a string of known length: simple strings, errors, numbers.
+// maxReplyLine bounds what is not a string of known length: simple strings and numbers.
 const maxReplyLine = 64 << 10
+
+// maxErrorLine is larger, because a script's error may quote its arguments.
+const maxErrorLine = 4 << 20
 
 // Scan takes n bytes of b, up to the end of a reply, which done reports, or as many as it can. What it leaves when done is false is the
 // beginning of a line: it is to be offered again with what follows. An error wraps ErrReply and is final.
@@ -34,7 +37,7 @@ func (s *Scanner) Scan(b []byte) (n int, done bool, err error) {
 		}
 		end := bytes.IndexByte(b[n:], '\n')
 		if end < 0 {
-			if len(b)-n > maxReplyLine {
+			if left := len(b) - n; left > maxErrorLine || left > maxReplyLine && b[n] != '-' {
 				return n, false, fmt.Errorf("%w: a line without an end", ErrReply)
 			}
 			return n, false, nil

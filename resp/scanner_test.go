@@ -53,6 +53,7 @@ func TestScannerRefusesWhatIsNoReply(t *testing.T) {
 	for _, text := range []string{
 		"\r\n", "OK\r\n", "+OK\n", "$x\r\n", "$-2\r\n", "$99999999999\r\n", "*-2\r\n", "*99999999999\r\n",
 		strings.Repeat("*1\r\n", maxReplyDepth+1), strings.Repeat("+", maxReplyLine+2),
+		strings.Repeat("-", maxErrorLine+2),
 	} {
 		if got, err := scanAll(text, len(text)); !errors.Is(err, ErrReply) {
 			t.Errorf("%.20q: got %q, %v", text, got, err)
@@ -90,4 +91,15 @@ func FuzzScanner(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestScannerAwaitsTheEndOfALongError(t *testing.T) {
+	var s Scanner
+	reply := []byte("-" + strings.Repeat("x", 4*maxReplyLine) + "\r\n")
+	if n, _, err := s.Scan(reply[:len(reply)-2]); n != 0 || err != nil {
+		t.Fatalf("the beginning: %d bytes, %v", n, err)
+	}
+	if n, done, err := s.Scan(reply); n != len(reply) || !done {
+		t.Errorf("the whole: %d bytes, %v", n, err)
+	}
 }

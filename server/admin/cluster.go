@@ -78,12 +78,14 @@ func clustered(answer func(c *command.Ctx)) func(c *command.Ctx) {
 	}
 }
 
+const errKnowsNoLeader resp.Error = "LOADING this node knows no leader yet: it is starting, or lacks a majority"
+
 // withLeaders gives a command that lists slots a topology in which each of them has a node.
 func withLeaders(answer func(*command.Ctx, *session.Topology)) func(c *command.Ctx) {
 	return func(c *command.Ctx) {
 		t := topology(c)
 		if t.Starting {
-			c.W.Error(resp.ErrLoading)
+			c.W.Error(errKnowsNoLeader)
 			return
 		}
 		answer(c, cmp.Or(t.ForClients, t))

@@ -165,6 +165,10 @@ func (x *upstreamConn) noteTLSFailure() {
 	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
 	refused := unverified || alert != nil && alert.Op == "remote error"
 	unreachable := !x.connected && slices.ContainsFunc(unreachableErrors, func(e error) bool { return errors.Is(err, e) })
+	if login, ok := errors.AsType[refusedUpstream](x.failed); ok && strings.HasPrefix(login.text, "WRONGPASS") {
+		err = login
+		unreachable = true // the announced port leads to another node
+	}
 	if !x.safe || x.id != 0 || !refused && !unreachable {
 		return
 	}

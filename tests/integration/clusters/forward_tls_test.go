@@ -1,6 +1,7 @@
 package clusters
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -184,6 +185,19 @@ func TestTLSPortThatOtherNodesCannotReach(t *testing.T) {
 	suite.Long(t, "it starts clusters")
 	t.Parallel()
 	t.Run("closed", func(t *testing.T) { forwardBesideTLSPort(t, kit.FreePort(t)) })
+	t.Run("another node", func(t *testing.T) {
+		certs := kit.NewCertificates(t, "alice")
+		shared := ""
+		c := startForwardingShards(t, func() []string {
+			port := kit.FreePort(t)
+			shared = cmp.Or(shared, port)
+			return append(certs.Flags(port), "--cluster-announce-tls-port", shared)
+		})
+		client := certs.Dial(tlsAddr(c.Nodes[0]), "alice")
+		for _, key := range keyOfEachShard {
+			client.Want("+OK", "SET", key, "v")
+		}
+	})
 	t.Run("a proxy hangs up", func(t *testing.T) {
 		port := kit.FreePort(t)
 		proxy := kit.Must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:"+port))

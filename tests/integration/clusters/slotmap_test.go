@@ -102,7 +102,7 @@ func (w *slotWatcher) check() (problem string, err error) {
 		switch {
 		case err != nil:
 			return "", err
-		case w.starting && v.Err() == resp.ErrLoading:
+		case w.starting && strings.HasPrefix(v.String(), "-LOADING "):
 			continue
 		case v.Err() != nil:
 			return fmt.Sprintf("CLUSTER %s: %s", forms[i%3], v), nil
