@@ -78,7 +78,7 @@ func checkUsage(s *server, found report) {
 		return
 	}
 	u := s.usage()
-	drain := "their workers must write, so they cannot drain a full server: stop the producers, " +
+	drain := "their workers must write, so they may fail to drain a full server: stop the producers, " +
 		s.moreMemory() + ", and restart the workers"
 	for _, use := range []struct {
 		bytes        int64
