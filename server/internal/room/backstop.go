@@ -17,6 +17,10 @@ func (w Work) SpareBytes(limit int64) int64 {
 // jobPercent is how much scripts that take jobs may add to the stage Critical.
 const jobPercent = 2
 
+// lentPercent is how much more they may take of a small process, where minHeadroom exceeds the usual
+// share. BullMQ stores results, so its data may have to grow before it shrinks.
+const lentPercent = 5
+
 // ScriptDataBytes returns the size of keys and values above which a script that has added to them is
 // undone. A script that takes a job may go further, so that other scripts cannot stop the workers.
 func (b Budget) ScriptDataBytes(takesJob bool) int64 {
@@ -24,7 +28,8 @@ func (b Budget) ScriptDataBytes(takesJob bool) int64 {
 	case b.Limit == 0:
 		return math.MaxInt64
 	case takesJob:
-		return b.Above(Critical) + b.Limit/100*jobPercent
+		beyondShare := max(minHeadroom-b.Limit/100*(100-dataPercent), 0)
+		return b.Above(Critical) + b.Limit/100*jobPercent + min(beyondShare, b.Limit/100*lentPercent)
 	}
 	return b.Above(Critical)
 }

@@ -8,6 +8,18 @@ import (
 	"strings"
 )
 
+func (r *programRun) hasStreams() (found bool, err error) {
+	for cursor := ""; cursor != "0" && !found; {
+		page, err := r.must("SCAN", cmp.Or(cursor, "0"), "TYPE", "stream", "COUNT", "1000")
+		if err != nil {
+			return false, err
+		}
+		cursor = string(page.Elems[0].Text)
+		found = len(page.Elems[1].Elems) > 0
+	}
+	return found, nil
+}
+
 // digestByKey is a digest that stays the same while entries move to disk. A stream counts by its
 // length and its last id.
 func (r *programRun) digestByKey() (string, error) {

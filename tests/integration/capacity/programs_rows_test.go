@@ -33,6 +33,15 @@ var slowerSchedules = timerKind{
 	start:   "XSCHEDULE SET t:<n> often EVERY 3s * f <noise>",
 }
 
+// jobsWithResults has scripts that take jobs, and store results until they are refused.
+func jobsWithResults(resultBytes, results, jobs int) []programStep {
+	store := repeated{command: "HSET job:<n> result <text>", text: textOf(resultBytes), times: results}
+	return []programStep{
+		repeated{command: "RPUSH jobs <n>", times: jobs},
+		scriptStep{parts: []repeated{{command: "LPOP jobs"}, store}, rounds: jobs},
+	}
+}
+
 // inputRows returns the piles of input with other sizes, because each size has its own buffers.
 func inputRows() (rows []programRow) {
 	for _, kind := range pileKinds {
@@ -74,6 +83,9 @@ func programRows() []programRow {
 				parts:  []repeated{dropOldest, {command: window.command, text: kilobyte, first: 1e6, times: 50}},
 				rounds: 3000,
 			}),
+		newProgramRow("jobs_with_large_results", 128, jobsWithResults(6000, 10, 3000)...),
+		newProgramRow("jobs_with_small_results", 128, jobsWithResults(100, 300, 4000)...),
+		newProgramRow("jobs_in_a_tiny_container", 64, jobsWithResults(6000, 10, 3000)...),
 		newProgramRow("multi_of_gets", 128,
 			repeated{command: "MSET [k:<n> <text>]", text: kilobyte, times: 500, width: 100},
 			transactionStep{parts: []repeated{{command: "GET k:<n>", times: 50_000, mayFail: true}}, counted: true}),

@@ -155,7 +155,13 @@ func (r *programRun) digest() (string, error) {
 		return "not taken", nil
 	}
 	if r.onDisk {
-		return r.digestByKey()
+		found, err := r.hasStreams()
+		if err != nil {
+			return "", err
+		}
+		if found {
+			return r.digestByKey()
+		}
 	}
 	reply, err := r.must("DEBUG", "DIGEST")
 	return string(reply.Text), err
