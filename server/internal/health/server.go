@@ -112,12 +112,17 @@ func checkMemory(s *server, found report) {
 		found("entries were refused for lack of memory in the last ten minutes", advice)
 	case s.nearlyFull() && (limit < min(used, 1<<20) || 2*limit < used) && limit != s.Settings.MaxMemory():
 		found("requests, replies or a snapshot leave the data next to no memory", "if that lasts, "+s.moreMemory())
-	case s.nearlyFull() && limit != s.Settings.MaxMemory() && collector.ReadHeap().Live > 3*used:
+	case s.nearlyFull() && limit != s.Settings.MaxMemory() && outweighsData(used):
 		found("requests, replies or a snapshot take more memory than the data",
 			"if that lasts, look in `CLIENT LIST` for a client that does not read its replies, or "+s.moreMemory())
 	case s.nearlyFull():
 		found(fmt.Sprintf("the data takes %d %% of its memory limit", 100*used/limit), advice)
 	}
+}
+
+// outweighsData reports whether other things than the data take over half of the process's limit.
+func outweighsData(used int64) bool {
+	return collector.ReadHeap().Live-used > collector.ReadProcess().Limit/2
 }
 
 func checkData(s *server, found report) {
