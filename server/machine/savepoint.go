@@ -95,7 +95,7 @@ func emptied[T any](list []T) []T {
 // Rollback restores the state of the last Savepoint. Observers are not notified.
 func (m *Machine) Rollback() { m.RollbackWith(func() {}) }
 
-// pacedKeys is after how many keys RollbackWith and DigestAllWith call pace.
+// pacedKeys is after how many keys RollbackWith calls pace.
 const pacedKeys = 1024
 
 // RollbackWith is Rollback for a full process. Each restored key leaves garbage, so it calls pace now

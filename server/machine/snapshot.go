@@ -321,7 +321,6 @@ func DigestAll(machines ...*Machine) [20]byte { return DigestAllWith(func() {}, 
 
 // DigestAllWith is DigestAll for a full process, see RollbackWith.
 func DigestAllWith(pace func(), machines ...*Machine) [20]byte {
-	keys := 0
 	sum := digest{params: machines[0].params, policies: machines[0].encodePolicies(), libraries: machines[0].encodeLibraries()}
 	out := objectWriter{h: xxh3.New()}
 	var f Frozen // one for all keys: that much garbage would outrun the collector of a full process
@@ -329,10 +328,7 @@ func DigestAllWith(pace func(), machines ...*Machine) [20]byte {
 		m.rollOutAll()
 		for i, d := range m.dbs {
 			d.keys.each(func(o *Object) {
-				keys++
-				if keys%pacedKeys == 0 {
-					pace()
-				}
+				pace()
 				f = o.view(i)
 				sum.add(out.object(&f))
 			})

@@ -39,6 +39,7 @@ func jobsWithResults(resultBytes, results, jobs int) []programStep {
 	return []programStep{
 		repeated{command: "RPUSH jobs <n>", times: jobs},
 		scriptStep{parts: []repeated{{command: "LPOP jobs"}, store}, rounds: jobs},
+		repeated{command: "SAVE"},
 	}
 }
 
