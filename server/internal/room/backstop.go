@@ -19,7 +19,7 @@ const jobPercent = 2
 
 // lentPercent is how much more they may take of a small process, where minHeadroom exceeds the usual
 // share. BullMQ stores results, so its data may have to grow before it shrinks.
-const lentPercent = 5
+const lentPercent = 3
 
 // ScriptDataBytes returns the size of keys and values above which a script that has added to them is
 // undone. A script that takes a job may go further, so that other scripts cannot stop the workers.
