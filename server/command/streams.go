@@ -171,7 +171,7 @@ func infoRows() []Spec {
 	return []Spec{
 		{Name: "xpending", Arity: -3, Flags: ReadOnly, Since: "5.0.0", Keys: keyAt(1, KeyRO|KeyAccess),
 			Tips:       []string{"nondeterministic_output"},
-			Args:       "key group [[IDLE min-idle-time] start end count [consumer]]",
+			Args:       "key group [[IDLE min-idle-time] start end count [consumer [WITHRECEIPTS]]]",
 			Summary:    "Counts what a group has pending, or lists it entry by entry.",
 			Complexity: "O(N) for N entries, or N consumers in the summary",
 			Parse:      parseXPending},

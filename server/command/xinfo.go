@@ -23,6 +23,10 @@ func parseXPending(args [][]byte, op *machine.Op) (int64, error) {
 		return notBlocking, nil
 	}
 	op.Kind = machine.XPendingRange
+	if asksForReceipts(args) {
+		op.Flags |= machine.PendingReceipts
+		args = args[:len(args)-1]
+	}
 	if len(args) < pendingMinArgs || len(args) > pendingMaxArgs {
 		return notBlocking, resp.ErrSyntax
 	}
@@ -57,6 +61,15 @@ func parseXPending(args [][]byte, op *machine.Op) (int64, error) {
 		op.Flags |= machine.PendingConsumer
 	}
 	return notBlocking, nil
+}
+
+// asksForReceipts reports whether WITHRECEIPTS follows the consumer of XPENDING.
+func asksForReceipts(args [][]byte) bool {
+	consumerAt := pendingMinArgs
+	if resp.Is(args[3], "IDLE") {
+		consumerAt = pendingIdleArgs
+	}
+	return len(args) == consumerAt+2 && resp.Is(args[consumerAt+1], "WITHRECEIPTS")
 }
 
 func parseXInfoStream(args [][]byte, op *machine.Op) (int64, error) {

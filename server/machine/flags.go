@@ -302,6 +302,7 @@ const (
 const (
 	RangeReverse    Flags = 1 << 0 // XREVRANGE
 	PendingConsumer Flags = 1 << 0 // XPENDING with a consumer
+	PendingReceipts Flags = 1 << 1 // XPENDING WITHRECEIPTS
 	InfoFull        Flags = 1 << 0 // XINFO STREAM FULL
 	ScanBlessed     Flags = 1 << 0 // BLESS SCAN
 	TTLInMS         Flags = 1 << 0 // the answer is in milliseconds

@@ -11,7 +11,7 @@ const (
 	XRange                                  // Key IDs=start, end Filter ReadCount; RangeReverse
 	XRead                                   // Args=keys IDs Marks Filter ReadCount ReadMaxCount ReadMaxBytes
 	XPendingSum                             // Key Group
-	XPendingRange                           // Key Group Consumer IDs=start, end PendingCount PendingMinIdleMS; PendingConsumer
+	XPendingRange                           // Key Group Consumer IDs=start, end PendingCount PendingMinIdleMS; PendingConsumer PendingReceipts
 	XInfoStream                             // Key ShowCount; InfoFull
 	XInfoGroups                             // Key
 	XInfoConsumers                          // Key Group

@@ -96,6 +96,7 @@ func TestRest(t *testing.T) {
 		read, read.with(0, 50), read.with(0, 200, 300), read.with(0, 0, 299), read.with(0, 0, 0, 9000),
 		on(XInfoStream, "a").with(InfoFull, 0), on(XInfoStream, "a").with(InfoFull, 60), on(XInfoStream, "a").with(InfoFull, 5000),
 		ids(group(XPendingRange, "").with(0, 5000), all...), ids(group(XPendingRange, "d").with(PendingConsumer, 50), all...),
+		ids(group(XPendingRange, "d").with(PendingConsumer|PendingReceipts, 5000), all...),
 		ids(group(XPendingRange, "d").with(PendingConsumer, 5000), all...), ids(group(XPendingRange, "").with(0, 5000), some...),
 		deliver.with(0, 0, 0, 0, -1), deliver.with(ReadNoAck, 0, 0, 0, -1), deliver.with(0, 90, 0, 0, -1), deliver.with(0, 0, 120, 0, -1),
 		deliver.with(0, 0, 0, 9000, -1), deliver.with(0, 0, 0, 0, 0), deliver.with(0, 150, 0, 0, 1_000_000),

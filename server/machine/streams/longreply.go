@@ -188,12 +188,14 @@ type pendingForm struct {
 	owner bool
 	idle  bool // the time since the delivery, as of nowMS; else the time of the delivery
 	nowMS int64
+	// receiptsOf is the group of the entries, if the list has their receipts.
+	receiptsOf *groups.Group
 }
 
 // put writes one pending entry.
 func (f pendingForm) put(w *resp.Writer, p groups.Pending) {
 	if f.owner {
-		w.Array(4)
+		w.Array(rowLength(4, f.receiptsOf != nil))
 	} else {
 		w.Array(3)
 	}
@@ -210,6 +212,14 @@ func (f pendingForm) put(w *resp.Writer, p groups.Pending) {
 		w.Int(max(f.nowMS-p.SinceMS, 0))
 	}
 	w.Int(p.Count)
+	if f.receiptsOf == nil {
+		return
+	}
+	if r := f.receiptsOf.Receipt(p.ID); r.Serial != 0 {
+		w.Bulk(r.Append(nil))
+	} else {
+		w.Null()
+	}
 }
 
 // manyPending is the length from which lists of pending entries are written from an image, so that they can be put off.

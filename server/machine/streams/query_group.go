@@ -68,14 +68,20 @@ func queryXPendingRange(m *machine.Machine, op *machine.Op, w *resp.Writer) mach
 		}
 	}
 	from, to, count, minIdle := op.IDs[0], op.IDs[1], op.N[machine.PendingCount], op.N[machine.PendingMinIdleMS]
-	form := pendingForm{owner: true, idle: true, nowMS: nowMS}
+	form := func(g *groups.Group) pendingForm {
+		f := pendingForm{owner: true, idle: true, nowMS: nowMS}
+		if op.Flags&machine.PendingReceipts != 0 {
+			f.receiptsOf = g
+		}
+		return f
+	}
 	if allPending(op) {
 		set, image := steadyGroups(o, w, count)
 		if image {
 			g = set.Get(op.Group)
 			c = sameConsumer(g, c)
 		}
-		appendPendings(w, g, c, count, form, image)
+		appendPendings(w, g, c, count, form(g), image)
 		return 0
 	}
 	walk := func(g *groups.Group, from stream.ID) groups.PendingCursor {
@@ -95,14 +101,15 @@ func queryXPendingRange(m *machine.Machine, op *machine.Op, w *resp.Writer) mach
 		if w.Full() {
 			deferred++
 		} else {
-			form.put(w, p)
+			form(g).put(w, p)
 			from, _ = p.ID.Next()
 		}
 		n++
 		scratchOf(m).lastRead = p.ID
 	}
 	if deferred > 0 {
-		w.PutOff(&pendingRest{walk(o.Groups.Freeze().Get(op.Group), from), deferred, form})
+		image := o.Groups.Freeze().Get(op.Group)
+		w.PutOff(&pendingRest{walk(image, from), deferred, form(image)})
 	}
 	w.End(mark, int(n))
 	return 0
