@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -17,9 +18,11 @@ type addOptions struct {
 	delay, ttl       time.Duration
 	key              string
 	unique, debounce bool
-	name             string        // of Unique or Debounce
-	quiet            time.Duration // the wait of Debounce
-	many             bool          // the call is AddMany
+	name             string         // of Unique or Debounce
+	quiet            time.Duration  // the wait of Debounce
+	many             bool           // the call is AddMany
+	own              *[]messageKeys // of a Job, for each message; a pointer, because the released type is comparable
+	err              error          // of these keys
 }
 
 // Delay hides the message from workers for d, if d is positive.
@@ -27,6 +30,9 @@ func Delay(d time.Duration) AddOption { return func(o *addOptions) { o.delay = d
 
 // IdempotencyKey makes all calls with this key add one message, and return its id. The stream
 // remembers a key for its IDMP-DURATION, 100 seconds by default. An empty key has no effect.
+//
+// The key counts in the whole queue, as the names of [Unique] and [Debounce] do. That of
+// [Job.WithIdempotencyKey] counts only among the jobs of one name.
 func IdempotencyKey(key string) AddOption { return func(o *addOptions) { o.key = key } }
 
 // TTL lets the message expire d after it is due. A handler that has it by then may finish. With 0
@@ -58,11 +64,13 @@ func newAddOptions(options []AddOption) (o addOptions, err error) {
 		set(&o)
 	}
 	switch {
+	case o.err != nil:
+		err = o.err
 	case o.ttl < 0:
 		err = fmt.Errorf("the TTL is negative: %v", o.ttl)
 	case (o.unique || o.debounce) && o.name == "":
 		err = errors.New("the name of Unique or Debounce is empty")
-	case o.debounce && (o.unique || o.delay > 0):
+	case (o.debounce || o.quiet > 0) && (o.unique || o.delay > 0):
 		err = errors.New("the option Debounce goes with neither Unique nor Delay")
 	case o.debounce && o.quiet <= 0:
 		err = fmt.Errorf("the wait of Debounce must be positive, not %v", o.quiet)
@@ -73,7 +81,15 @@ func newAddOptions(options []AddOption) (o addOptions, err error) {
 // tokenIndex is the place of the token of IDMP in the result of command.
 const tokenIndex = 4
 
-func (o *addOptions) command(stream string, p producer, fields Fields) []any {
+// command returns the XADD for the i-th message of a call.
+func (o *addOptions) command(stream string, p producer, i int, fields Fields) []any {
+	var own messageKeys
+	if o.own != nil {
+		own = (*o.own)[i]
+	}
+	if own.idempotency != "" {
+		p = producer{name: own.idempotency}
+	}
 	args := []any{"xadd", stream, "IDMP", p.name, p.token}
 	if delay := max(o.delay, o.quiet); delay > 0 {
 		args = append(args, "DELAY", formatDuration(delay))
@@ -81,10 +97,10 @@ func (o *addOptions) command(stream string, p producer, fields Fields) []any {
 	if o.ttl > 0 {
 		args = append(args, "TTL", formatDuration(o.ttl))
 	}
-	if o.name != "" {
-		args = append(args, "UNIQUE", o.name)
+	if name := cmp.Or(o.name, own.unique); name != "" {
+		args = append(args, "UNIQUE", name)
 	}
-	if o.debounce {
+	if o.quiet > 0 {
 		args = append(args, "REPLACE")
 	}
 	return fields.appendTo(args)
@@ -167,7 +183,7 @@ func (q *Queue) send(ctx context.Context, messages []Fields, o addOptions) ([]st
 	x := exchange{gateIndex: tokenIndex, pipelined: o.many}
 	sizeBytes := 0
 	for i, fields := range messages {
-		x.commands = append(x.commands, o.command(q.stream, p, fields))
+		x.commands = append(x.commands, o.command(q.stream, p, i, fields))
 		p.token++
 		sizeBytes += fields.sizeBytes()
 		end := i + 1

@@ -33,7 +33,7 @@ return waits and redis.call('XDEL', KEYS[1], ARGV[1]) or 0`
 // Cancel retries as [Queue.Add] does. After a lost reply it may report false for a message that its
 // first try has deleted.
 func (q *Queue) Cancel(ctx context.Context, id string) (bool, error) {
-	reply, err := q.do(ctx, writeVerdicts, 3, "eval", cancelScript, 1, q.stream, id)
+	reply, err := q.do(ctx, writeVerdicts, 3, "eval", cancelScript, 1, q.stream, q.entryID(id))
 	if err != nil {
 		return false, fmt.Errorf("cancel %q in %s: %w", id, q.stream, err)
 	}

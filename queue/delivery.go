@@ -17,7 +17,9 @@ type delivery struct {
 	last        bool            // attempt has reached MAXDELIVER
 	words       []any           // the names and values of the fields
 	ctx         context.Context // the handler's context
+	untimed     context.Context // its parent, without the Timeout
 	cancel      context.CancelCauseFunc
+	job         atomic.Pointer[limitedRun] // nil unless a job with limits runs
 
 	confirmedAt atomic.Int64 // the worker's uptime at the read, or at the last confirmed heartbeat
 	done        atomic.Bool  // the outcome is decided
@@ -53,8 +55,8 @@ func (d *delivery) hasResult() bool { return d.verb == acknowledge && d.message.
 // stuckFor returns how long ago the handler had to return after its Timeout. It is not positive
 // before that.
 func (d *delivery) stuckFor() time.Duration {
-	if deadline, ok := d.ctx.Deadline(); ok && d.ctx.Err() != nil {
-		return time.Since(deadline) - lastWait
+	if run := d.run(); !run.deadline.IsZero() && run.ctx.Err() != nil {
+		return time.Since(run.deadline) - lastWait
 	}
 	return 0
 }
@@ -107,11 +109,19 @@ func (d *delivery) outcomeOf(err error) outcome {
 	if decision == Dead {
 		o.death = err
 	}
-	if !isPermanent(err) { // the server counts the attempts, because MAXDELIVER may have changed
+	// The server counts the attempts of the group, because MAXDELIVER may have changed.
+	if !isPermanent(err) && (d.last || decision != Dead) {
 		o.verb = failAttempt
-		o.delay = d.source.config.Load().retryDelay(d.attempt)
+		o.delay = d.retryDelay()
 	}
 	return o
+}
+
+func (d *delivery) retryDelay() time.Duration {
+	if waits := d.run().backoff; waits != nil {
+		return max(waitAfter(d.attempt, waits), time.Millisecond) // 0 would leave it to the group
+	}
+	return waitAfter(d.attempt, d.source.config.Load().backoff)
 }
 
 func errorText(err error) string {

@@ -119,7 +119,7 @@ func (f *FakeClient) Run(ctx context.Context, handler Handler, added Added, o Ru
 		}
 	}
 	if recorded := f.find(added.Stream, added.ID); recorded != nil {
-		recorded.outcome = decide(err, o.LastAttempt, false)
+		recorded.outcome = decide(err, o.LastAttempt || m.LastAttempt, false)
 		recorded.attempts = attempt
 		if recorded.outcome == Failed || recorded.outcome == Dead {
 			recorded.failure = errorText(err)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -43,9 +44,9 @@ func (c *groupConfig) lease() time.Duration {
 	return c.visibility
 }
 
-// retryDelay adds jitter to BACKOFF, so that messages that failed together come back apart.
-func (c *groupConfig) retryDelay(attempt int) time.Duration {
-	d := c.backoff[min(max(attempt, 1), len(c.backoff))-1]
+// waitAfter adds jitter to a backoff, so that messages that failed together come back apart.
+func waitAfter(attempt int, backoff []time.Duration) time.Duration {
+	d := backoff[min(max(attempt, 1), len(backoff))-1]
 	return d + rand.N(d/4+1)
 }
 
@@ -63,8 +64,9 @@ type source struct {
 	options       *workOptions
 	log           *slog.Logger
 	config        atomic.Pointer[groupConfig]
-	keeper        keeper // belongs to the heartbeats after join
-	held          int    // unsettled deliveries; see slots
+	keeper        keeper   // belongs to the heartbeats after join
+	held          int      // unsettled deliveries; see slots
+	warned        sync.Map // has the names of the jobs that want too many attempts
 }
 
 func newSource(stream, group string, o *workOptions) *source {
@@ -207,6 +209,18 @@ func (s *source) warnOfQuickAttempts(ctx context.Context, l *link) {
 	}
 	s.log.Warn("attempts end within seconds", "attempts", c.attempts, "backoff", "1s",
 		"fix", fmt.Sprintf("XGROUP CFGSET %s %s RETRY yes", quoteWord(s.stream), quoteWord(s.group)))
+}
+
+// warnOfJobAttempts warns once of a job that wants more attempts than MAXDELIVER.
+func (s *source) warnOfJobAttempts(job string, attempts int) {
+	limit := s.config.Load().attempts
+	if limit == 0 || attempts <= limit {
+		return
+	}
+	if _, again := s.warned.LoadOrStore(job, true); !again {
+		s.log.Warn("the job wants more attempts than its group allows", "job", job, "attempts", attempts, "limit", limit,
+			"fix", fmt.Sprintf("XGROUP CFGSET %s %s MAXDELIVER %d", quoteWord(s.stream), quoteWord(s.group), attempts))
+	}
 }
 
 // isEmpty reports whether the group has neither unread nor pending messages. Call it after a read

@@ -20,14 +20,34 @@ func (m *Message) Name() string { return m.Fields[jobField] }
 // producers and workers. It is not bound to a queue.
 //
 // Its messages have the name in the field "job", and the payload as JSON in the field "data".
-type Job[T any] struct{ name string }
+//
+// The With methods give a job its own key, attempts, backoff and time limit.
+type Job[T any] struct {
+	name   string
+	keys   *jobKeys[T] // may be nil; never changes
+	limits *jobLimits  // likewise
+}
 
 // NewJob defines a job. It panics if the name is empty.
 func NewJob[T any](name string) Job[T] {
 	if name == "" {
 		panic("queue: the name of a job is empty")
 	}
-	return Job[T]{name}
+	return Job[T]{name: name}
+}
+
+func (j Job[T]) require(holds bool, complaint string) {
+	if !holds {
+		panic(fmt.Sprintf("queue: the job %q %s", j.name, complaint))
+	}
+}
+
+// copyOf returns a copy of *p, or a zero value if p is nil.
+func copyOf[T any](p *T) *T {
+	if p == nil {
+		return new(T)
+	}
+	return new(*p)
 }
 
 // Name returns the name of the job.
@@ -78,7 +98,7 @@ func (j Job[T]) Add(ctx context.Context, q *Queue, payload T, options ...AddOpti
 	if err != nil {
 		return "", q.addError(err)
 	}
-	return q.Add(ctx, fields, options...)
+	return q.Add(ctx, fields, append(slices.Clip(options), j.keysOf(payload))...)
 }
 
 // AddMany is [Queue.AddMany] for messages of this job. It adds none if it cannot encode all.
@@ -89,10 +109,11 @@ func (j Job[T]) AddMany(ctx context.Context, q *Queue, payloads []T, options ...
 			return make([]string, len(payloads)), q.addError(fmt.Errorf("index %d: %w", i, err))
 		}
 	}
-	return q.AddMany(ctx, messages, options...)
+	return q.AddMany(ctx, messages, append(slices.Clip(options), j.keysOf(payloads...))...)
 }
 
-// Schedule is [Queue.Schedule] for a message of this job. name is that of the schedule.
+// Schedule is [Queue.Schedule] for a message of this job. name is that of the schedule. Its
+// messages have no key.
 func (j Job[T]) Schedule(
 	ctx context.Context, q *Queue, name string, rule Rule, payload T, options ...ScheduleOption,
 ) (next time.Time, err error) {
@@ -109,7 +130,7 @@ func (j Job[T]) Handle(handle func(ctx context.Context, m *Message, payload T) e
 	if handle == nil {
 		panic(fmt.Sprintf("queue: the handler of the job %q is nil", j.name))
 	}
-	return Route{j.name, Typed(handle)}
+	return Route{j.name, j.limits.around(j.name, Typed(handle))}
 }
 
 // Route is a job with its handler, for a [Router]. [Job.Handle] makes one.

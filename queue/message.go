@@ -33,7 +33,8 @@ type Message struct {
 	Attempt int    // 1 for the first delivery
 	Stream  string // the queue's stream, or one of [LowerPriority]
 
-	// LastAttempt is true if a failure makes a dead letter, because Attempt has reached MAXDELIVER.
+	// LastAttempt is true if a failure makes a dead letter, because Attempt has reached MAXDELIVER
+	// or [Job.WithAttempts].
 	LastAttempt bool
 
 	delivery     *delivery // nil outside a worker

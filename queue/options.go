@@ -104,6 +104,8 @@ const (
 	maxAttempts = 1e15
 )
 
+func outOfRange(d time.Duration) bool { return d < 0 || d > maxDuration }
+
 func newWorkOptions(stream string, options []WorkOption) workOptions {
 	o := workOptions{
 		workLists:     &workLists{streams: []string{stream}},
@@ -121,7 +123,6 @@ func newWorkOptions(stream string, options []WorkOption) workOptions {
 }
 
 func (o *workOptions) check(handler Handler) error {
-	outOfRange := func(d time.Duration) bool { return d < 0 || d > maxDuration }
 	switch {
 	case handler == nil || o.concurrency < 1 || o.timeout < 0 || o.stopTimeout < 0:
 		return errors.New("a worker needs a handler, a concurrency of at least 1, and no negative timeout")

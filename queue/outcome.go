@@ -25,11 +25,16 @@ func (m *Message) Outcome(err error) Outcome {
 	return decide(err, m.LastAttempt, false)
 }
 
-func (d *delivery) decide(err error) Outcome { return decide(err, d.last, err != nil && d.givenUp()) }
+func (d *delivery) decide(err error) Outcome {
+	if err == nil {
+		return Done
+	}
+	return decide(err, d.last || d.run().isLast(d.attempt), d.givenUp())
+}
 
 // givenUp reports whether the worker has stopped or lost the delivery.
 func (d *delivery) givenUp() bool {
-	cause := context.Cause(d.ctx)
+	cause := context.Cause(d.run().ctx)
 	return errors.Is(cause, ErrStopped) || errors.Is(cause, ErrLost) || d.lost.Load()
 }
 

@@ -24,7 +24,7 @@ func (w *worker) readAll(ctx context.Context, l *link) error {
 		}
 		// A running handler could add its result to a stream that isEmpty has passed.
 		mayEnd := w.untilEmpty && (len(w.sources) == 1 || len(w.slots.all()) == 0)
-		reply, err := l.do(ctx, w.readCommand(sources, free, "BLOCK", blockMS)...)
+		reply, err := w.orphans.read(ctx, l, w.readCommand(sources, free, "BLOCK", blockMS))
 		if code(err) == "OOM" { // the server delivers again once workers have settled enough
 			if refusals == 0 {
 				w.log.Warn("waiting for the server", "error", err)
@@ -107,6 +107,7 @@ func entriesOf(reply any, stream string) []any {
 // admit gives a delivery a slot and a context.
 func (w *worker) admit(values context.Context, d *delivery) {
 	d.ctx, d.cancel = context.WithCancelCause(values)
+	d.untimed = d.ctx
 	if w.timeout > 0 {
 		limited, stopTimer := context.WithTimeout(d.ctx, w.timeout)
 		cancel := d.cancel

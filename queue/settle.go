@@ -91,7 +91,9 @@ func (w *worker) send(ctx context.Context, l *link, batch []*delivery, refill []
 	for _, part := range parts {
 		commands = append(commands, w.settleCommand(part))
 	}
-	if refill != nil {
+	refills := refill != nil && w.orphans.beginRefill()
+	if refills {
+		defer w.orphans.endRefill()
 		commands = append(commands, refill)
 	}
 	replies, err := l.send(ctx, commands)
@@ -116,7 +118,8 @@ func (w *worker) send(ctx context.Context, l *link, batch []*delivery, refill []
 			failure = err
 		}
 	}
-	if refill != nil {
+	if refills {
+		w.orphans.noteRead(replies[len(parts)].Err())
 		w.start(replies[len(parts)].Val())
 	}
 	return rest, failure

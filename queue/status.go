@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -36,11 +37,20 @@ type Status struct {
 // Status returns the state of a message in a group. Without the stream's option TRACE, the server
 // forgets a message that it has deleted. Status retries as [Queue.Add] does.
 func (q *Queue) Status(ctx context.Context, id, group string) (Status, error) {
-	reply, err := q.do(ctx, verdicts{}, 1, "xtrace", q.stream, id)
+	reply, err := q.do(ctx, verdicts{}, 1, "xtrace", q.stream, q.entryID(id))
 	if err != nil && !redis.HasErrorPrefix(err, "no such key") && !redis.HasErrorPrefix(err, "Invalid stream ID") {
 		return Status{State: StateUnknown}, fmt.Errorf("status of %q in %s: %w", id, q.stream, err)
 	}
 	return statusOf(as[[]any](reply), group), nil
+}
+
+// entryID removes "@" and the name of this queue from the id of a Django task. The id of another
+// queue stays invalid, because this one may have an entry with the same id.
+func (q *Queue) entryID(id string) string {
+	if entry, name, _ := strings.Cut(id, "@"); name != "" && strings.HasSuffix(q.stream, name) {
+		return entry
+	}
+	return id
 }
 
 // These tables have the states after the rows of XTRACE without a group, and with one.

@@ -82,3 +82,16 @@ func TestStatusInTime(t *testing.T) {
 		})
 	}
 }
+
+func TestIDsOfDjangoTasks(t *testing.T) {
+	r := newRig(t, redis.Options{})
+	r.add("a")
+	for id, want := range map[string]string{"1-0@s": "waiting", "1-0@other": "unknown"} {
+		status, err := r.q.Status(r.ctx, id, "g")
+		r.want(id, []any{status.State, err}, "["+want+" <nil>]")
+	}
+	cancelled, _ := r.q.Cancel(r.ctx, "1-0@other")
+	r.want("cancelled by the id of another queue", cancelled, "false")
+	cancelled, _ = r.q.Cancel(r.ctx, "1-0@s")
+	r.want("cancelled", cancelled, "true")
+}

@@ -23,7 +23,7 @@ func (dog *watchdog) run(ctx context.Context) {
 		for _, d := range w.slots.running() {
 			if d.stuckFor() > 0 {
 				dog.watchStuck(d)
-			} else if w.cancelWhenCutOff && d.ctx.Err() == nil && d.leaseIsOver(w.uptime()) {
+			} else if w.cancelWhenCutOff && d.run().ctx.Err() == nil && d.leaseIsOver(w.uptime()) {
 				d.lose("the server was unreachable, or the process was paused or blocked")
 			}
 		}
@@ -47,7 +47,9 @@ func (dog *watchdog) watchStuck(d *delivery) {
 	left := d.source.config.Load().visibility - d.stuckFor()
 	if left <= 0 || d.lost.Load() || w.stopTimedOut.Load() || len(dog.stuck) > *w.maxStuck {
 		o := d.outcomeOf(errStuck)
-		o.delay = max(o.delay, left) // the handler may outlive a worker that stops
+		if o.verb != deadLetter {
+			o.delay = max(o.delay, left) // the handler may outlive a worker that stops
+		}
 		w.finish(d, o)
 	}
 }

@@ -16,7 +16,7 @@ import (
 const lastWait = 4 * time.Second
 
 // worker is one call of Work. Besides the handlers it has three goroutines, each with a link: they
-// read, send heartbeats, and settle deliveries. Some options add a watchdog.
+// read, send heartbeats, and settle deliveries. A fourth is the watchdog.
 type worker struct {
 	*Queue
 	workOptions
@@ -24,6 +24,7 @@ type worker struct {
 	handler         Handler
 	sources         []*source // the most urgent first
 	slots           *slots
+	orphans         orphans
 	finished        outbox
 	started         time.Time
 
@@ -81,6 +82,7 @@ func (q *Queue) work(ctx context.Context, group string, handler Handler, o workO
 		w.sources = append(w.sources, newSource(stream, group, &o))
 	}
 	w.log = w.sources[0].log
+	w.orphans.w = w
 	w.slots = newSlots(o.concurrency, w.sources)
 	if err := w.run(ctx); err != nil {
 		return fmt.Errorf("stream %s, group %s: %w", q.stream, group, err)
@@ -105,9 +107,7 @@ func (w *worker) run(ctx context.Context) error {
 	var background sync.WaitGroup
 	background.Go(func() { w.sendHeartbeats(backgroundCtx) })
 	background.Go(func() { w.settleAll(backgroundCtx) })
-	if w.timeout > 0 || w.cancelWhenCutOff {
-		background.Go(func() { (&watchdog{w: w}).run(backgroundCtx) })
-	}
+	background.Go(func() { (&watchdog{w: w}).run(backgroundCtx) })
 	if err := w.unlessStopped(reading, w.readAll(reading, l)); err != nil {
 		fail(err)
 	}
@@ -120,6 +120,7 @@ func (w *worker) run(ctx context.Context) error {
 		// This lets the next consumer of SINGLE take over at once. A failure loses nothing.
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
+		_ = l.retry(leaving, func() error { return w.orphans.search(leaving, l) })
 		for _, s := range w.sources {
 			_, _ = l.do(leaving, "xgroup", "delconsumer", s.stream, w.group, w.consumer)
 		}
