@@ -1,7 +1,6 @@
 """Reports each dead job to the Sentry project in SENTRY_DSN, once.
 
-Without middleware Sentry makes that event of the worker's error record. This middleware adds tags,
-and keeps the tags and breadcrumbs of each job apart.
+Without middleware Sentry makes that event of the worker's error record. This middleware adds tags.
 """
 
 import os

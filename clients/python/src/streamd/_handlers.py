@@ -7,10 +7,11 @@ such as Django's cache clients and Sentry's scopes, among all threads.
 import asyncio
 import contextvars
 import inspect
+import sys
 import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from queue import SimpleQueue
 
 from ._message import Handler
@@ -19,6 +20,7 @@ from ._router import Route, runs_on_loop
 from ._state import DONE, GIVE_BACK, Delivery, State
 
 _GENERATOR = "the handler is a generator, so its code would never run: remove its yield"
+_NO_SCOPE = nullcontext()
 
 
 def check_handler(handler: Callable[..., object], *parameters: str) -> None:
@@ -47,6 +49,12 @@ async def awaited(value: object) -> object:
     while value is not None and inspect.isawaitable(value):
         value = await value
     return value
+
+
+def _own_sentry_scope() -> AbstractContextManager[object]:
+    """Sentry changes its scope in place, so a copy of the context does not keep a job's user from the next job."""
+    sentry = sys.modules.get("sentry_sdk")
+    return sentry.isolation_scope() if sentry and hasattr(sentry, "isolation_scope") else _NO_SCOPE
 
 
 class Handlers:
@@ -87,12 +95,13 @@ class Handlers:
             contextvars.copy_context().run(self._run, delivery)
 
     def _run(self, delivery: Delivery) -> None:
-        try:
-            check_result(around(self._middleware, delivery.message, lambda: self._call(delivery)))
-        except BaseException as error:
-            self._raised(delivery, error)
-        else:
-            self._state.finish(delivery, DONE)
+        with _own_sentry_scope():
+            try:
+                check_result(around(self._middleware, delivery.message, lambda: self._call(delivery)))
+            except BaseException as error:
+                self._raised(delivery, error)
+            else:
+                self._state.finish(delivery, DONE)
 
     def _call(self, delivery: Delivery) -> object:
         value = self._handler(delivery.message)
@@ -146,13 +155,14 @@ class Handlers:
         task.add_done_callback(self._tasks.discard)
 
     async def _run_async(self, delivery: Delivery) -> None:
-        try:
-            self._begin(delivery)
-            check_result(await around_async(self._middleware, delivery.message, lambda: self._await(delivery)))
-        except BaseException as error:
-            self._raised(delivery, self._explain(delivery, error))
-        else:
-            self._state.finish(delivery, DONE)
+        with _own_sentry_scope():
+            try:
+                self._begin(delivery)
+                check_result(await around_async(self._middleware, delivery.message, lambda: self._await(delivery)))
+            except BaseException as error:
+                self._raised(delivery, self._explain(delivery, error))
+            else:
+                self._state.finish(delivery, DONE)
 
     def _begin(self, delivery: Delivery) -> None:
         """Lets the delivery cancel the running task."""

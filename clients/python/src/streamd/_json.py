@@ -8,9 +8,10 @@ import dataclasses
 import functools
 import json
 import reprlib
-from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections import defaultdict, deque
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from datetime import datetime, timezone
 from enum import Enum
 from types import NoneType, UnionType
 from typing import (
@@ -76,9 +77,12 @@ def check_same(value: Any, read_back: Any, path: str) -> None:
         if isinstance(value, dict):  # it stands in for the record, and has passed its checks
             return
         same = isinstance(value, kind)
-        names = _layout(kind) if _is_record(kind) else kind.model_fields
+        names = _member_names(kind)
         parts = [(getattr(value, name), getattr(read_back, name), f"{path}.{name}") for name in names if same]
     elif isinstance(value, dict) and isinstance(read_back, dict):
+        if value.keys() != read_back.keys():
+            value = {_with_offsets(name): item for name, item in value.items()}
+            read_back = {_with_offsets(name): item for name, item in read_back.items()}
         same = value.keys() == read_back.keys()
         parts = [(item, read_back[name], f"{path}.{name}") for name, item in value.items() if same]
     elif isinstance(value, list | tuple) and isinstance(read_back, list | tuple):
@@ -87,10 +91,33 @@ def check_same(value: Any, read_back: Any, path: str) -> None:
     else:
         compares = any("__eq__" in vars(base) for base in kind.__mro__[:-1])
         same = value == read_back or (type(value) is kind and not compares)
+        same = same or _with_offsets(value) == _with_offsets(read_back)
     if not same:
         raise ValueError(f"{path} would be read back as {reprlib.repr(read_back)}, which differs")
     for part in parts:
         check_same(*part)
+
+
+def _with_offsets(value: Any) -> Any:
+    """Makes datetimes compare as instants. In an hour that its zone repeats, one equals none of another zone."""
+    kind: Any = type(value)
+    if isinstance(value, datetime) and (offset := value.utcoffset()) is not None:
+        return value.replace(tzinfo=timezone(offset))
+    if isinstance(value, set | frozenset):
+        return frozenset(map(_with_offsets, value))
+    if isinstance(value, tuple):
+        return tuple(map(_with_offsets, value))
+    if isinstance(value, deque | list):
+        return kind, *map(_with_offsets, value)
+    if isinstance(value, dict):
+        return kind, *map(_with_offsets, value.items())
+    if _is_record(kind) or hasattr(kind, "model_validate_json"):
+        return kind, *(_with_offsets(getattr(value, name)) for name in _member_names(kind))
+    return value
+
+
+def _member_names(kind: Any) -> Iterable[str]:
+    return _layout(kind) if _is_record(kind) else kind.model_fields
 
 
 def convert(value: Any, kind: Any, path: str) -> Any:

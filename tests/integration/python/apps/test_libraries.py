@@ -2,16 +2,18 @@
 
 import os
 import unittest
+from collections import deque
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from decimal import Decimal
-from typing import Any
+from typing import Annotated, Any
 from uuid import UUID
+from zoneinfo import ZoneInfo
 
 import fakeredis
 import redis
 import sentry_sdk
-from pydantic import BaseModel, ConfigDict, Field, SecretStr, TypeAdapter
+from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, SecretStr, TypeAdapter
 from sentry_sdk.envelope import Envelope
 from sentry_sdk.transport import Transport
 
@@ -33,7 +35,7 @@ class Batch:
     invoices: list[Invoice]
 
 
-@dataclass
+@dataclass(frozen=True)
 class Reminder:
     at: datetime
 
@@ -49,6 +51,32 @@ class Pydantic(unittest.TestCase):
             job: Job[Any] = Job("a", kind)
             self.assertEqual(job.decode(job.encode(value)), value)
             self.assertRaises(Permanent, job.decode, {"data": '{"amount":"-1"}'})
+
+    def test_the_hour_that_repeats(self) -> None:
+        for fold, offset in enumerate(["+02:00", "+01:00"]):
+            at = datetime(2026, 10, 25, 2, 30, tzinfo=ZoneInfo("Europe/Berlin"), fold=fold)
+            cases: list[tuple[Any, object]] = [
+                (Invoice, Invoice(id=UUID(int=7), amount=Decimal(1), dueAt=at)),
+                (TypeAdapter(Reminder), Reminder(at)),
+                (TypeAdapter(dict[datetime, int]), {at: 1}),
+                (TypeAdapter(set[tuple[datetime, int]]), {(at, 1)}),
+                (TypeAdapter(deque[Reminder]), deque([Reminder(at)])),
+            ]
+            for kind, value in cases:
+                self.assertIn(f'"2026-10-25T02:30:00{offset}"', Job("a", kind).encode(value)["data"])
+        an_hour_early = TypeAdapter(Annotated[datetime, PlainSerializer(lambda at: at.replace(fold=0))])
+        self.assertRaisesRegex(ValueError, "read back as", Job("a", an_hour_early).encode, at)
+
+    def test_unset_fields_and_subclasses(self) -> None:
+        class Base(BaseModel):
+            n: int = 1
+
+        class Derived(Base):
+            more: int
+
+        job = Job("a", Base)
+        arrived = job.decode(job.encode(Derived(more=2)))
+        self.assertEqual(arrived.model_dump(exclude_unset=True), {"n": 1})
 
     def test_what_would_change_is_refused(self) -> None:
         class Login(BaseModel):
@@ -103,3 +131,18 @@ class Sentry(unittest.TestCase):
         (event,) = self.events
         self.assertEqual(event["exception"]["values"][-1]["type"], "ConnectionError")
         self.assertIn("message is dead", event["logentry"]["message"])
+
+    def test_a_user_stays_with_its_job(self) -> None:
+        def plain(m: Message) -> None:
+            if user := m.fields["user"]:
+                sentry_sdk.set_user({"id": user})
+            raise Permanent("no card")
+
+        async def coroutine(m: Message) -> None:
+            plain(m)
+
+        queue = Queue(client, "users")
+        for handler in plain, coroutine, lambda m: coroutine(m):
+            queue.add_many([{"user": "ann"}, {"user": ""}])
+            queue.work("g", handler, until_empty=True)
+        self.assertEqual([event.get("user") for event in self.events], [{"id": "ann"}, None] * 3)
