@@ -5,21 +5,23 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import date, timedelta
 from decimal import Decimal
+from uuid import UUID, uuid4
 
 import redis
 from fastapi import FastAPI, Request
 from fastapi.responses import JSONResponse
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 from streamd import AsyncQueue, Job, Message, Probe, Router, UnavailableError
 
 
 class Order(BaseModel):
+    id: UUID = Field(default_factory=uuid4)  # a client that sends its own may repeat the request
     amount: Decimal
     due: date
 
 
-bill = Job("bill", Order)
+bill = Job("bill", Order, idempotency_key=lambda order: order.id)
 orders = AsyncQueue(redis.from_url(os.environ.get("STREAMD_URL", "redis://127.0.0.1:6379")), "orders", timeout=2)
 probe = Probe()
 

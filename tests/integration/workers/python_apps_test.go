@@ -152,6 +152,11 @@ func TestFastAPIExample(t *testing.T) {
 	awaitReply("/orders/"+id, `200 {"state":"done"}`)
 	web.Until("the job is printed", func() bool { return strings.Contains(web.Log.String(), "billed 19.90 due in 2030") })
 
+	const keyed = `{"id":"00000000-0000-0000-0000-000000000007","amount":"5","due":"2030-01-31"}`
+	first := ask("POST", "/orders", keyed)
+	kit.Equal(t, "an order with an id", first[:3], "202")
+	kit.Equal(t, "the same order again", ask("POST", "/orders", keyed), first)
+
 	_ = a.server.Cmd.Process.Signal(syscall.SIGSTOP)
 	awaitReply("/ready", `503 {"reason":"waiting for the server"}`)
 	kit.Equal(t, "an order at a frozen server", order(), `503 {"may_exist":true}`)

@@ -2,8 +2,8 @@
 
 import json
 import math
-import random
 import re
+import threading
 from contextlib import suppress
 from logging import INFO, WARNING
 from typing import Any
@@ -26,6 +26,8 @@ class Group:
         self.max_attempts = 0  # MAXDELIVER; 0: no limit
         self._settings = settings
         self._options: dict[str, str] = {}
+        self._lock = threading.Lock()  # guards _warned_jobs
+        self._warned_jobs: set[str] = set()
         self._keeper = Keeper(stream, settings.keep, self.log) if settings.keep else None
 
     def log(self, level: int, event: str, exc_info: BaseException | None = None, **details: object) -> None:
@@ -72,10 +74,20 @@ class Group:
     def visibility_ms(self) -> int:
         return parse_ms(self._options["VISIBILITY"])
 
-    def retry_delay_ms(self, attempt: int) -> int:
-        """Adds jitter to BACKOFF, so that messages that failed together come back apart."""
-        wait = self._options["BACKOFF"].split(",")[: max(attempt, 1)][-1]
-        return int(parse_ms(wait) * random.uniform(1, 1.25))
+    def backoff_ms(self) -> tuple[int, ...]:
+        return tuple(map(parse_ms, self._options["BACKOFF"].split(",")))
+
+    def check_attempts(self, job: str, attempts: int) -> None:
+        """Warns once of a job that wants more attempts than MAXDELIVER."""
+        if not 0 < self.max_attempts < attempts:
+            return
+        with self._lock:
+            if job in self._warned_jobs:
+                return
+            self._warned_jobs.add(job)
+        event = "the job wants more attempts than its group allows"
+        fix = f"XGROUP CFGSET {' '.join(map(quote_word, self.where))} MAXDELIVER {attempts}"
+        self.log(WARNING, event, job=job, attempts=attempts, limit=self.max_attempts, fix=fix)
 
     def is_empty(self, server: Retrier) -> bool:
         """Call it after a read that got nothing, because the server does not always know the lag."""

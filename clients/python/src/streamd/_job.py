@@ -1,12 +1,14 @@
 """A job with a name and a type."""
 
-from collections.abc import Callable, Coroutine, Iterable, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Generic, TypedDict, TypeVar, Unpack, overload
 
 from ._async import AsyncQueue
 from ._handlers import check_handler
 from ._json import Validator, check_same, read, write
+from ._keys import KeyFunction, Keys
+from ._limits import limits_of
 from ._message import Message, payload
 from ._queue import AddOptions, Queue, ScheduleOptions
 from ._router import Route
@@ -24,15 +26,34 @@ class AddManyOptions(TypedDict, total=False):
 
 
 class Job(Generic[T]):
-    """The name and the type of a job, which producers and workers share.
+    """The definition of a job, which producers and workers share.
 
     `kind` is a type that `Message.json` reads, such as a dataclass or a model of pydantic, or a
     TypeAdapter. With an AsyncQueue, await the calls.
+
+    `idempotency_key`, `unique` and `debounce` work as the options of `add`, but take a function of
+    the payload, and its key counts only among jobs of this name.
+
+    `attempts`, `backoff` and `timeout` replace the worker's options for this job. The group's
+    MAXDELIVER stays the ceiling.
     """
 
-    def __init__(self, name: str, kind: type[T] | Validator[T]) -> None:
+    def __init__(
+        self,
+        name: str,
+        kind: type[T] | Validator[T],
+        *,
+        idempotency_key: KeyFunction[T] | None = None,
+        unique: KeyFunction[T] | None = None,
+        debounce: tuple[KeyFunction[T], Duration] | None = None,
+        attempts: int | None = None,
+        backoff: Sequence[Duration] | None = None,
+        timeout: Duration | None = None,
+    ) -> None:
         self.name = nonempty("name", name)
         self._kind = kind
+        self._keys = Keys(name, idempotency_key, unique, debounce)
+        self._limits = limits_of(attempts, backoff, timeout)
 
     def encode(self, value: T) -> dict[str, str]:
         """Returns the fields of a message. Refuses a value that a worker would not get back."""
@@ -51,7 +72,7 @@ class Job(Generic[T]):
     def handle(self, handler: Callable[[Message, T], object]) -> Route:
         """Returns the route to a function or `async def`, for a Router."""
         check_handler(handler, "m", "payload")
-        return Route(self.name, self._kind, handler)
+        return Route(self.name, self._kind, handler, self._limits)
 
     @overload
     def add(self, queue: Queue, value: T, **options: Unpack[AddOptions]) -> str: ...
@@ -59,7 +80,7 @@ class Job(Generic[T]):
     def add(self, queue: AsyncQueue, value: T, **options: Unpack[AddOptions]) -> Coroutine[Any, Any, str]: ...
     def add(self, queue: Queue | AsyncQueue, value: T, **options: Unpack[AddOptions]) -> object:
         """Adds a job as `Queue.add` does, and returns its id."""
-        return _checked(queue).add(self.encode(value), **options)
+        return _checked(queue).add(self.encode(value), **self._keys.options(value, options))
 
     @overload
     def add_many(self, queue: Queue, values: Iterable[T], **options: Unpack[AddManyOptions]) -> list[str]: ...
@@ -69,6 +90,9 @@ class Job(Generic[T]):
     ) -> Coroutine[Any, Any, list[str]]: ...
     def add_many(self, queue: Queue | AsyncQueue, values: Iterable[T], **options: Unpack[AddManyOptions]) -> object:
         """Adds jobs as `Queue.add_many` does, and returns their ids."""
+        if self._keys.declared:
+            keyed = ((self.encode(value), self._keys.options(value, {})) for value in values)
+            return _checked(queue)._add_many_keyed(keyed, **options)
         return _checked(queue).add_many(map(self.encode, values), **options)
 
     @overload

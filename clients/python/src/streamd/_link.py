@@ -183,6 +183,7 @@ class Retrier:
     observe: Callable[[Exception | None, int], None] | None = None  # gets each try's error and number
     waits_for_memory: bool = False
     deadline: float = math.inf  # ends even a running try
+    before_try: Callable[[], None] | None = None
     in_doubt: set[int] = field(default_factory=set)  # commands of the last pipeline that had a try without an answer
 
     def pipeline(self, commands: list[Command]) -> list[Any]:
@@ -191,6 +192,8 @@ class Retrier:
         rest = list(range(len(commands)))
         self.in_doubt.clear()
         for failures in itertools.count():
+            if self.before_try:
+                self.before_try()
             replies.update(zip(rest, self.link.send([commands[i] for i in rest], SILENCE, self.deadline), strict=True))
             self.in_doubt.update(rest[len(rest) - self.link.unanswered :])
             rest = [i for i in rest if self.retryable(replies[i]) and not lacks_room(commands[i][0], replies[i])]

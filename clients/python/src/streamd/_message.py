@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar, overload
 
 from ._json import Validator, read
+from ._limits import Limits
 from ._values import Duration, Fields, entry_words, milliseconds, nonempty
 
 T = TypeVar("T")
@@ -67,6 +68,7 @@ class Message:
     """A failure of this attempt makes a dead letter."""
     _result: tuple[str, list[bytes]] | None = field(default=None, init=False, repr=False)
     _recalled: bool = field(default=False, init=False, repr=False, compare=False)  # by a stop or a loss
+    _limits = Limits()  # a router sets those of the job
 
     @property
     def name(self) -> str:

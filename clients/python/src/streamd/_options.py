@@ -7,7 +7,7 @@ from typing import Literal, TypedDict, Unpack
 
 from ._middleware import Middleware, checked
 from ._probe import Probe
-from ._values import Duration, milliseconds, nonempty, whole
+from ._values import Duration, backoff_ms, milliseconds, nonempty, whole
 
 
 class WorkOptions(TypedDict, total=False):
@@ -76,7 +76,4 @@ class Settings:
         if "attempts" in options:
             self.group_options["MAXDELIVER"] = str(whole("attempts", options["attempts"], 1))
         if "backoff" in options:
-            waits = options["backoff"]
-            if isinstance(waits, str) or not isinstance(waits, Sequence) or not 1 <= len(waits) <= 64:
-                raise ValueError(f"backoff takes a list of 1 to 64 durations, not {waits!r}")
-            self.group_options["BACKOFF"] = ",".join(f"{milliseconds('backoff', wait)}ms" for wait in waits)
+            self.group_options["BACKOFF"] = ",".join(f"{wait}ms" for wait in backoff_ms(options["backoff"]))

@@ -1,13 +1,7 @@
 """The health of a worker."""
 
-import time
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
-
-from ._link import SILENCE
-
-if TYPE_CHECKING:
-    from ._state import State
 
 
 @dataclass(frozen=True)
@@ -28,26 +22,13 @@ class Probe:
     """Reports the health of the worker that has it as its option `probe`."""
 
     def __init__(self) -> None:
-        self._state: State | None = None
+        self._report: Callable[[], Health] | None = None
 
     def health(self) -> Health:
         """Sends no request. Any thread may call it."""
-        state = self._state
-        if state is None:
-            return Health(True, False, "starting")
-        ended = state.ended.is_set()
-        if state.error:
-            reason = str(state.error)
-        elif state.stopping:
-            reason = "stopped" if ended else "stopping"
-        elif state.offline or (state.joined and time.monotonic() > state.answered_at + SILENCE):
-            reason = "waiting for the server"
-        else:
-            reason = "" if state.joined else "starting"
-        running = sum(not delivery.outcome and not delivery.vacated for delivery in state.unsettled())
-        return Health(not ended, not reason, reason, running, len(state.stuck))
+        return self._report() if self._report else Health(True, False, "starting")
 
-    def _attach(self, state: "State") -> None:
-        if self._state and not self._state.ended.is_set():
+    def _attach(self, report: Callable[[], Health]) -> None:
+        if self._report and self._report().alive:
             raise ValueError("the probe belongs to a worker that still runs: give each worker its own")
-        self._state = state
+        self._report = report

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 
 from ._link import Link
 from ._server import Client, Server, server_of
+from ._values import Command
 
 _MAX_IDLE = 64
 
@@ -18,9 +19,14 @@ class Producer:
 
     def __init__(self, link: Link) -> None:
         self.link = link
-        self.name = secrets.token_urlsafe(16)
-        self.tokens = itertools.count()
+        self._name = secrets.token_urlsafe(16)
+        self._tokens = itertools.count()
         self.pid = os.getpid()
+
+    def xadd(self, stream: str, key: str | None, options: Command, entry: list[bytes]) -> Command:
+        """Returns a command that is safe to repeat. `key` is the caller's idempotency key."""
+        token = (key, 0) if key else (self._name, next(self._tokens))
+        return ["XADD", stream, "IDMP", *token, *options, *entry]
 
 
 class Producers:

@@ -1,6 +1,7 @@
 """The queue, with calls that block."""
 
 import functools
+import itertools
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
@@ -18,7 +19,7 @@ from ._producers import producers_of
 from ._server import Client
 from ._signals import release_signals, stop_on_signals
 from ._status import Status, status_of
-from ._values import Command, Duration, Fields, entry_words, milliseconds, nonempty
+from ._values import Command, Duration, Fields, entry_id, entry_words, milliseconds, nonempty
 from ._worker import Worker
 
 _BATCH = 100  # the default IDMP-MAXSIZE
@@ -87,8 +88,7 @@ class Queue:
         def send(messages: Iterable[Fields]) -> list[str]:
             (entry,) = map(entry_words, messages)
             with self._producers.borrow() as producer:
-                token = (key, 0) if key else (producer.name, next(producer.tokens))
-                return [str(call.send(producer.link, ["XADD", self.stream, "IDMP", *token, *words, *entry]))]
+                return [str(call.send(producer.link, producer.xadd(self.stream, key, words, entry)))]
 
         return around_adding(self._middleware, self.stream, [fields], send)[0]
 
@@ -100,20 +100,45 @@ class Queue:
         self, messages: Iterable[Fields], *, delay: Duration = 0, ttl: Duration = 0, timeout: Duration | None = None
     ) -> list[str]:
         """Adds messages in few round trips, each once. It is not atomic: see AddManyError."""
-        send = functools.partial(self._send_many, self._begin(timeout), _add_options(delay=delay, ttl=ttl))
+        options = itertools.repeat((None, _add_options(delay=delay, ttl=ttl)))
+        send = functools.partial(self._send_many, self._begin(timeout), options)
         return around_adding(self._middleware, self.stream, messages, send)
 
-    def _send_many(self, call: Call, options: Command, messages: Iterable[Fields]) -> list[str]:
+    def _add_many_keyed(
+        self,
+        keyed: Iterable[tuple[Fields, AddOptions]],
+        *,
+        delay: Duration = 0,
+        ttl: Duration = 0,
+        timeout: Duration | None = None,
+    ) -> list[str]:
+        """Is `add_many` for messages that each have their own keys."""
+        call = self._begin(timeout)
+        jobs = list(keyed)
+        shared = AddOptions(delay=delay, ttl=ttl)
+        options = [(keys.get("idempotency_key"), _add_options(**(shared | keys))) for _, keys in jobs]
+
+        def send(messages: Iterable[Fields]) -> list[str]:
+            messages = list(messages)
+            if len(messages) != len(options):
+                raise ValueError("a middleware must not add or remove jobs that have keys")
+            return self._send_many(call, iter(options), messages)
+
+        return around_adding(self._middleware, self.stream, [fields for fields, _ in jobs], send)
+
+    def _send_many(
+        self, call: Call, options: Iterator[tuple[str | None, Command]], messages: Iterable[Fields]
+    ) -> list[str]:
+        """`options` yields the idempotency key and the other options of each message."""
         entries = [entry_words(fields) for fields in messages]
         call.restart()
         ids: list[str] = []
         with self._producers.borrow() as producer:
-            head = ["XADD", self.stream, "IDMP", producer.name]
             for batch in _batches(entries):
                 if call.caller.left():
                     break
                 server = call.retrier(producer.link)
-                replies = server.pipeline([[*head, next(producer.tokens), *options, *entry] for entry in batch])
+                replies = server.pipeline([producer.xadd(self.stream, *next(options), entry) for entry in batch])
                 ids += [reply if isinstance(reply, str) else "" for reply in replies]
                 for reply in replies:
                     if isinstance(reply, Exception):
@@ -126,13 +151,13 @@ class Queue:
 
     def cancel(self, id: str, *, timeout: Duration | None = None) -> bool:
         """Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did."""
-        return bool(self._call(timeout, "EVAL", CANCEL_SCRIPT, 1, self.stream, nonempty("id", id)))
+        return bool(self._call(timeout, "EVAL", CANCEL_SCRIPT, 1, self.stream, entry_id(id)))
 
     def status(self, id: str, group: str, *, timeout: Duration | None = None) -> Status:
         """Returns the state of a message in a consumer group."""
         nonempty("group", group)
         try:
-            return status_of(self._call(timeout, "XTRACE", self.stream, nonempty("id", id)), group)
+            return status_of(self._call(timeout, "XTRACE", self.stream, entry_id(id)), group)
         except redis.ResponseError as error:
             if str(error).startswith(("no such key", "Invalid stream ID")):
                 return Status("unknown")

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+from ._limits import Limits
 from ._message import Message, payload
 
 
@@ -16,6 +17,7 @@ class Route:
     name: str
     _kind: Any = field(repr=False)
     _handler: Callable[[Message, Any], object] = field(repr=False)
+    _limits: Limits | None = field(default=None, repr=False)
 
 
 class Router:
@@ -34,6 +36,9 @@ class Router:
 
     def __call__(self, message: Message) -> object:
         if route := self._routes.get(message.name):
+            if route._limits:
+                message._limits = route._limits
+                message.last_attempt |= route._limits.is_last(message.attempt)
             return route._handler(message, payload(message.fields, route._kind))
         raise unknown_job(message)
 

@@ -91,7 +91,7 @@ class Settler:
         if delivery.outcome is DONE and delivery.message._result:
             delivery.outcome = self._after_refused_result(delivery, error)
         elif delivery.outcome.delay_ms > 0 and code(error) == "ERR":
-            delivery.outcome = Outcome("FAIL", error=delivery.outcome.error or str(error))
+            delivery.outcome = delivery.failure(delivery.outcome.error or str(error))
         else:
             return False
         if delivery.outcome is DONE:

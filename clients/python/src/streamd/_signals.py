@@ -1,5 +1,6 @@
 """Stops workers on SIGINT and SIGTERM. The program's own signal handlers still run."""
 
+import asyncio
 import os
 import signal
 import threading
@@ -13,7 +14,7 @@ from ._worker import Worker
 _SIGNALS = signal.SIGINT, signal.SIGTERM
 _workers: list[Worker] = []
 _previous: dict[int, Any] = {}  # the handlers that _on_signal has replaced
-_held: list[int] | None = None  # while a worker starts, the signals that have arrived
+_held: list[tuple[int, FrameType | None]] | None = None  # while a worker starts, the signals that have arrived
 _forking = threading.local()
 
 
@@ -46,19 +47,33 @@ def release_signals() -> None:
     global _held
     if threading.current_thread() is threading.main_thread():
         held, _held = _held or [], None
-        for number in held:
-            signal.raise_signal(number)
+        for number, frame in held:
+            handler = signal.getsignal(number)
+            if callable(handler):
+                handler(number, frame)  # a new signal would run the callbacks of an event loop again
+            else:
+                signal.raise_signal(number)
 
 
 def _on_signal(number: int, frame: FrameType | None) -> None:
     if _held is not None:
-        _held.append(number)
+        _held.append((number, frame))
         return
+    repeated = False
     for worker in _workers:
+        if number == signal.SIGINT:
+            repeated |= not worker._interrupt()
         worker.stop()
     previous = _previous.get(number)
+    if repeated and _is_of_asyncio_run(previous):  # it would end the loop before the jobs are given back
+        return
     if callable(previous) and previous is not signal.default_int_handler:
         previous(number, frame)
+
+
+def _is_of_asyncio_run(handler: object) -> bool:
+    method = getattr(handler, "func", None)  # of a functools.partial
+    return isinstance(getattr(method, "__self__", None), asyncio.Runner)
 
 
 def _restore() -> None:

@@ -1,6 +1,7 @@
 """The state that the threads of a worker share."""
 
 import os
+import random
 import secrets
 import socket
 import threading
@@ -14,9 +15,10 @@ from typing import Any, Literal, NamedTuple
 from ._event import LazyEvent
 from ._failure import describe, summary
 from ._group import Group
-from ._link import code
+from ._link import SILENCE, code
 from ._message import Later, Message, Permanent, decisive
 from ._options import Settings
+from ._probe import Health
 from ._values import pairs
 
 TICK = 0.05  # seconds between looks at deadlines and at `stopping`
@@ -50,7 +52,8 @@ class Delivery:
         self.group = group
         self.id, words, self.attempt, self.receipt = entry
         self.message = Message(group.stream, self.id, pairs(words), self.attempt, LazyEvent())
-        self.message.last_attempt = 0 < group.max_attempts <= self.attempt
+        self._last_in_group = 0 < group.max_attempts <= self.attempt
+        self.message.last_attempt = self._last_in_group
         self.started_at = time.monotonic()
         self.confirmed_at = asked_at  # when the read, or the last confirmed heartbeat, was sent
         self.timed_out_at: float | None = None
@@ -86,7 +89,20 @@ class Delivery:
             self.log(ERROR, "message is dead", error=summary(cause), exc_info=error)
         if isinstance(cause, Permanent):
             return Outcome("FATAL", error=describe(cause))
-        return Outcome("FAIL", self.group.retry_delay_ms(self.attempt), describe(cause))
+        return self.failure(describe(cause), self.retry_delay_ms())
+
+    def failure(self, error: str, delay_ms: int = 0) -> Outcome:
+        """Returns the outcome of a failed attempt. The server enforces only the group's limit."""
+        if self.message._limits.is_last(self.attempt) and not self._last_in_group:
+            return Outcome("FATAL", error=error)
+        return Outcome("FAIL", delay_ms, error)
+
+    def retry_delay_ms(self) -> int:
+        """Adds jitter to the backoff, so that messages that failed together come back apart."""
+        own = self.message._limits.backoff_ms
+        wait = (own or self.group.backoff_ms())[: max(self.attempt, 1)][-1]
+        delay_ms = int(wait * random.uniform(1, 1.25))
+        return max(delay_ms, 1) if own else delay_ms  # without a DELAY, the group's backoff applies
 
 
 class State:
@@ -135,6 +151,19 @@ class State:
         else:
             self.log(INFO, "the server answers again")
 
+    def health(self) -> Health:
+        ended = self.ended.is_set()
+        if self.error:
+            reason = str(self.error)
+        elif self.stopping:
+            reason = "stopped" if ended else "stopping"
+        elif self.offline or (self.joined and time.monotonic() > self.answered_at + SILENCE):
+            reason = "waiting for the server"
+        else:
+            reason = "" if self.joined else "starting"
+        running = sum(not delivery.outcome and not delivery.vacated for delivery in self.unsettled())
+        return Health(not ended, not reason, reason, running, len(self.stuck))
+
     def await_room(self) -> tuple[list[str], int]:
         """Returns the streams to read and a number of messages, or no streams at a stop."""
         slots = self.settings.concurrency
@@ -164,6 +193,8 @@ class State:
             if delivery.outcome:
                 return False
             delivery.outcome = outcome
+        if attempts := delivery.message._limits.attempts:
+            delivery.group.check_attempts(delivery.message.name, attempts)
         self.finished.put(delivery)
         return True
 

@@ -2,7 +2,7 @@
 
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from decimal import Decimal
 from typing import Any
@@ -25,6 +25,12 @@ def milliseconds(name: str, value: Duration, least: float = 0) -> int:
     return ms
 
 
+def backoff_ms(waits: Sequence[Duration]) -> tuple[int, ...]:
+    if isinstance(waits, str) or not isinstance(waits, Sequence) or not 1 <= len(waits) <= 64:
+        raise ValueError(f"backoff takes a list of 1 to 64 durations, not {waits!r}")
+    return tuple(milliseconds("backoff", wait) for wait in waits)
+
+
 def parse_ms(text: str) -> int:
     """Reads a duration in a reply: a number with one unit."""
     unit = text.lstrip("0123456789")
@@ -41,6 +47,11 @@ def nonempty(name: str, value: str) -> str:
     if not isinstance(value, str) or not value:
         raise ValueError(f"{name} takes a str that is not empty, not {value!r}")
     return value
+
+
+def entry_id(id: str) -> str:
+    """Drops the queue's name from the id of a Django task."""
+    return nonempty("id", id).partition("@")[0]
 
 
 def entry_words(fields: Fields) -> list[bytes]:

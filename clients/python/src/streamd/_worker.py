@@ -5,13 +5,14 @@ the deadlines and leads the stop, so neither depends on the network.
 """
 
 import asyncio
+import dataclasses
 import math
 import threading
 import time
 from collections.abc import Callable, Generator
 from concurrent import futures
 from contextlib import closing
-from logging import ERROR, INFO
+from logging import ERROR, INFO, WARNING
 from typing import Any
 
 from redis import RedisError
@@ -21,11 +22,13 @@ from ._heartbeat import send_heartbeats
 from ._link import Link, Retrier
 from ._message import Handler
 from ._options import Settings
+from ._orphans import Orphans
 from ._server import Server
 from ._settler import Settler
-from ._state import GIVE_BACK, TICK, Delivery, Outcome, State
+from ._state import GIVE_BACK, TICK, Delivery, State
 
 _GRACE = 4  # seconds for a cancelled handler to return, and again for the last replies
+_ECHO = 1  # seconds in which a further SIGINT is the same Ctrl-C, passed on by a launcher
 _READ_BYTES = 256 << 10  # a message gets no heartbeat before the whole reply has arrived
 
 
@@ -40,7 +43,10 @@ class Worker:
         self._state = State(settings)
         self._handlers = Handlers(self._state, handler, loop)
         if settings.probe:
-            settings.probe._attach(self._state)
+            settings.probe._attach(self._state.health)
+        self._orphans = Orphans(self._state)
+        self._interrupted_at: float | None = None  # the first SIGINT
+        self._hurried = False  # a second SIGINT has ended stop_timeout
         self._emptied = False
         self._stop_timed_out = False
         self._end: futures.Future[None] = futures.Future()
@@ -69,6 +75,14 @@ class Worker:
         finally:
             end.cancel()
 
+    def _interrupt(self) -> bool:
+        """Takes note of a SIGINT, and reports whether it is the first. A signal handler must not log."""
+        if self._interrupted_at is None:
+            self._interrupted_at = time.monotonic()
+            return True
+        self._hurried = time.monotonic() >= self._interrupted_at + _ECHO
+        return False
+
     def _spawn(self, name: str, job: Callable[[Link], None]) -> threading.Thread:
         def run() -> None:
             try:
@@ -84,6 +98,9 @@ class Worker:
     def _join_and_read(self, link: Link) -> None:
         state = self._state
         server = Retrier(link, lambda: state.stopping, state.observe, waits_for_memory=True)
+        reads = dataclasses.replace(
+            server, observe=self._orphans.observe_read, before_try=lambda: self._orphans.search_if_due(server)
+        )
         try:
             for group in state.groups.values():
                 group.join(server)
@@ -92,12 +109,12 @@ class Worker:
             host, port = link.address
             state.log(INFO, "worker started", server=f"{host}:{port}" if port else host)
             while not state.stopping:
-                self._read(server)
+                self._read(server, reads)
         except RedisError as error:
             if not server.retryable(error):  # else a stop has ended the retries
                 raise
 
-    def _read(self, server: Retrier) -> None:
+    def _read(self, server: Retrier, reads: Retrier) -> None:
         state = self._state
         streams, count = state.await_room()
         if not streams:
@@ -108,7 +125,7 @@ class Worker:
         block_ms = 50 if self._settings.until_empty or len(streams) < len(state.groups) else 500
         head = "XREADGROUP", "GROUP", self._settings.group, state.consumer, "MAXCOUNT", count, "MAXSIZE", _READ_BYTES
         asked_at = time.monotonic()
-        reply = server.call(*head, "BLOCK", block_ms, "WITHRECEIPTS", "STREAMS", *streams, *">" * len(streams))
+        reply = reads.call(*head, "BLOCK", block_ms, "WITHRECEIPTS", "STREAMS", *streams, *">" * len(streams))
         batch = [Delivery(state.groups[name], entry, asked_at) for name, entries in reply or [] for entry in entries]
         state.admit(batch)
         if state.stopping:
@@ -124,7 +141,10 @@ class Worker:
         state = self._state
         try:
             self._watch(lambda: state.stopping, math.inf)
+            self._log_stop()
             self._drain()
+            if not self._reader.is_alive():
+                self._orphans.search_at_stop(self._server)
             if self._settings.until_empty and not self._emptied:
                 raise InterruptedError("stopped before the group was empty")
             if state.joined and not state.error:
@@ -156,7 +176,7 @@ class Worker:
         if delivery.timed_out_at:
             if now >= delivery.timed_out_at + _GRACE:
                 self._watch_stuck(delivery, now - delivery.timed_out_at - _GRACE)
-        elif now >= delivery.started_at + self._settings.timeout:
+        elif now >= delivery.started_at + (delivery.message._limits.timeout or self._settings.timeout):
             delivery.timed_out_at = now
             delivery.cancel("timeout")
         elif self._settings.cancel_when_cut_off and now >= lease_end:
@@ -172,11 +192,21 @@ class Worker:
         left_ms = delivery.group.visibility_ms() - int(seconds * 1000)
         if left_ms <= 0 or delivery.lost or self._stop_timed_out or len(state.stuck) > self._settings.max_stuck:
             # The handler may outlive a worker that stops.
-            delay_ms = max(delivery.group.retry_delay_ms(delivery.attempt), left_ms)
+            delay_ms = max(delivery.retry_delay_ms(), left_ms)
             error = TimeoutError("the handler ignores its timeout")
-            first = state.finish(delivery, Outcome("FAIL", delay_ms, str(error)), abandon=True)
+            first = state.finish(delivery, delivery.failure(str(error), delay_ms), abandon=True)
             if first and not delivery.lost and delivery.message.last_attempt:
                 delivery.log(ERROR, "message is dead", error=error, exc_info=error)
+
+    def _log_stop(self) -> None:
+        state = self._state
+        if state.error or self._emptied:
+            return
+        running = state.health().running
+        if running and self._interrupted_at is not None:  # Python shows only warnings unless logging is set up
+            state.log(WARNING, "worker is stopping", running=running, hint="press Ctrl-C again to cancel the jobs")
+        else:
+            state.log(INFO, "worker is stopping", running=running)
 
     def _drain(self) -> None:
         """Finishes or gives back the unsettled deliveries."""
@@ -185,7 +215,8 @@ class Worker:
         def idle() -> bool:
             return not self._reader.is_alive() and not state.unsettled()
 
-        if self._watch(idle, self._settings.stop_timeout):
+        self._watch(lambda: idle() or self._hurried, self._settings.stop_timeout)
+        if idle():
             return
         self._stop_timed_out = True
         for delivery in state.unsettled():
