@@ -1,12 +1,17 @@
-"""Each task writes its number and its attempt into a table."""
+"""The tasks of the Django project."""
 
 import asyncio
 import os
 import signal
+from contextvars import ContextVar
 
 from asgiref.sync import sync_to_async
+from django.core.cache import cache
 from django.db import connection
 from django.tasks import TaskContext, task
+
+tenant = ContextVar("tenant", default="")
+connections: list[int] = []  # the server's id for the cache connection of each job
 
 
 def insert(n: int, attempt: int) -> None:
@@ -33,3 +38,23 @@ async def stop_worker_and_hang(options: dict[str, int]) -> None:
 @task
 def divide(a: int, b: int) -> float:
     return a / b
+
+
+@task
+def use_cache() -> None:
+    assert not tenant.get()
+    tenant.set("acme")
+    cache.get("n")
+    connections.append(cache._cache.get_client().client_id())
+
+
+@task
+async def use_cache_async() -> None:
+    await asyncio.gather(sync_to_async(use_cache.func)())
+
+
+@task
+async def press_ctrl_c() -> None:
+    for _ in range(100):
+        os.kill(os.getpid(), signal.SIGINT)
+        await asyncio.sleep(0.6)

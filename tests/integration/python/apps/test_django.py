@@ -17,6 +17,7 @@ import redis
 django.setup()
 
 import tasks  # noqa: E402
+from django.conf import settings  # noqa: E402
 from django.core.exceptions import ImproperlyConfigured  # noqa: E402
 from django.core.management import CommandError, call_command  # noqa: E402
 from django.tasks import default_task_backend, task  # noqa: E402
@@ -25,7 +26,8 @@ from django.tasks.signals import task_enqueued, task_finished, task_started  # n
 from django.test import override_settings  # noqa: E402
 from django.utils import timezone  # noqa: E402
 
-from streamd import UnavailableError  # noqa: E402
+from streamd import Job, Message, Queue, UnavailableError  # noqa: E402
+from streamd.django import database_connections  # noqa: E402
 from streamd.testing import FakeClient  # noqa: E402
 
 client: Any = redis.from_url(os.environ["STREAMD_URL"], decode_responses=True)
@@ -35,6 +37,10 @@ def with_options(**options: object) -> Any:
     return override_settings(
         TASKS={"default": {"BACKEND": "streamd.django.backend.StreamdBackend", "OPTIONS": options}}
     )
+
+
+def with_queues(*names: str) -> Any:
+    return override_settings(TASKS={"default": {**settings.TASKS["default"], "QUEUES": names}})
 
 
 def undecorated() -> None:
@@ -69,6 +75,52 @@ class Backend(unittest.TestCase):
         status = default_task_backend.status
         self.assertEqual([status(good.id, "urgent").state, status(bad.id).state], ["done", "dead"])
         self.assertEqual(status(late.id).state, "delayed")
+
+    def test_ids_are_unique(self) -> None:
+        started = []
+
+        def receive(task_result: Any, **_: object) -> None:
+            started.append(task_result.id)
+
+        task_started.connect(receive)
+        names = "default", "mail@eu", "x" * 60 + "a", "x" * 60 + "b"
+        for name in names:  # the next entries get the same id
+            client.xadd("{tasks}:" + name, {"n": 1}, "9000000000000-0")
+            client.xdel("{tasks}:" + name, "9000000000000-0")
+        with with_queues(*names):
+            ids = [tasks.divide.using(queue_name=name).enqueue(1, 1).id for name in names]
+            self.assertEqual(ids[:2], ["9000000000000-1", "9000000000000-1@mail@eu"])
+            self.assertEqual(len({id for id in ids if len(id) < 64}), 4)
+            self.assertTrue(Queue(client, "{tasks}:" + names[3]).cancel(ids[3]))
+            call_command("streamd_work", "--until-empty")
+            self.assertEqual(started, ids[:3])
+            self.assertEqual([default_task_backend.status(id).state for id in ids], ["done"] * 3 + ["deleted"])
+            self.assertEqual(default_task_backend.status(ids[0], names[3]).state, "deleted")
+
+    def test_ids_with_one_queue_or_any(self) -> None:
+        with with_queues("mail"):
+            self.assertNotIn("@", tasks.divide.using(queue_name="mail").enqueue(1, 1).id)
+        with with_queues():
+            id = tasks.divide.using(queue_name="mail").enqueue(1, 1).id
+            self.assertEqual((id[-5:], default_task_backend.status(id).state), ("@mail", "waiting"))
+
+    def test_a_periodic_task(self) -> None:
+        values = []
+
+        def receive(task_result: Any, **_: object) -> None:
+            values.append(task_result.return_value)
+
+        task_finished.connect(receive)
+        queue = Queue(client, "{tasks}:default")
+        Job(tasks.divide.module_path, dict).schedule(queue, "leap", {"args": [6, 3]}, cron="0 3 29 2 *")
+        client.execute_command("XSCHEDULE", "RUN", queue.stream, "leap")
+        call_command("streamd_work", "--until-empty")
+        self.assertEqual(values, [2])
+
+    def test_a_second_ctrl_c(self) -> None:
+        result = tasks.press_ctrl_c.enqueue()
+        call_command("streamd_work", "--stop-timeout", "3600")
+        self.assertEqual(default_task_backend.status(result.id).state, "retrying")
 
     def test_only_tasks_run(self) -> None:
         names = "tasks.divide", "os.getpid", "tasks.missing", "unittest.__main__.x", "", ".x"
@@ -123,3 +175,31 @@ class Backend(unittest.TestCase):
             time.sleep(0.05)
         worker.terminate()
         self.assertEqual(worker.wait(), 0)
+
+
+class Caches(unittest.TestCase):
+    def setUp(self) -> None:
+        client.flushall()
+        tasks.connections.clear()
+        working = {"BACKEND": "django.core.cache.backends.redis.RedisCache", "LOCATION": os.environ["STREAMD_URL"]}
+        self.enterContext(override_settings(CACHES={"default": working, "unused": {"BACKEND": "no.such.Cache"}}))
+
+    def test_tasks(self) -> None:
+        for _ in range(20):
+            tasks.use_cache_async.enqueue()
+            tasks.use_cache.enqueue()
+        call_command("streamd_work", "--until-empty", "--concurrency", "4")
+        self.assertEqual(len(tasks.connections), 40)
+        self.assertLessEqual(len(set(tasks.connections)), 4)
+
+    def test_middleware(self) -> None:
+        async def coroutine(m: Message) -> None:
+            await tasks.use_cache_async.func()
+
+        queue = Queue(client, "orders")
+        for handler in (lambda m: tasks.use_cache.func()), coroutine, (lambda m: coroutine(m)):
+            tasks.connections.clear()
+            queue.add_many([{"n": 1}] * 20)
+            queue.work("g", handler, middleware=[database_connections], concurrency=4, attempts=1, until_empty=True)
+            self.assertEqual(len(tasks.connections), 20)
+            self.assertLessEqual(len(set(tasks.connections)), 4)

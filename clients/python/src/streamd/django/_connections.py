@@ -7,13 +7,16 @@ from contextlib import asynccontextmanager, contextmanager
 from asgiref.sync import ThreadSensitiveContext, sync_to_async
 from django.db import Error, close_old_connections, connections, reset_queries
 
+from ._caches import kept_caches
+
 
 @contextmanager
 def in_thread() -> Iterator[None]:
     reset_queries()
     close_old_connections()
     try:
-        yield
+        with kept_caches():
+            yield
     except Error:
         # A coroutine behind a plain function has used the thread that sync_to_async shares.
         asyncio.run(sync_to_async(close_old_connections)())
@@ -25,8 +28,9 @@ def in_thread() -> Iterator[None]:
 @asynccontextmanager
 async def in_task() -> AsyncIterator[None]:
     """Gives the job its own thread for the ORM, as Django does for a request under ASGI."""
-    async with ThreadSensitiveContext():
-        try:
-            yield
-        finally:
-            await sync_to_async(connections.close_all)()
+    with kept_caches():
+        async with ThreadSensitiveContext():
+            try:
+                yield
+            finally:
+                await sync_to_async(connections.close_all)()

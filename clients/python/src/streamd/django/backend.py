@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import functools
+import hashlib
 import inspect
 import json
 import time
@@ -28,8 +29,10 @@ from .._handlers import check_result
 from .._router import unknown_job
 from .._server import Client
 from .._state import TICK
+from .._values import nonempty
 from . import database_connections
 
+_MAX_ID = 63  # Django demands fewer than 64 characters
 _DEFAULTS: dict[str, Any] = {
     "url": "redis://127.0.0.1:6379",
     "client": None,
@@ -73,12 +76,16 @@ class StreamdBackend(BaseTaskBackend):
         args, kwargs = json.loads(json.dumps([result.args, result.kwargs]))  # Django lets keys become texts
         arguments = _Arguments(list(args), dict(kwargs), time.time())
         id = Job(task.module_path, _Arguments).add(self._queue(task.queue_name), arguments, delay=delay)
-        _update(result, id=id)
+        _update(result, id=self._task_id(id, task.queue_name))
         task_enqueued.send(type(self), task_result=result)
         return result
 
     def status(self, id: str, queue_name: str = DEFAULT_TASK_QUEUE_NAME) -> Status:
-        """Returns the state of a task by the id of its TaskResult."""
+        """Returns the state of a task by the id of its TaskResult. A queue in the id wins over `queue_name`."""
+        entry, _, suffix = nonempty("id", id).partition("@")
+        if suffix:  # a name, or its hash
+            names = queue_name, *self.queues
+            queue_name = next((name for name in names if self._task_id(entry, name) == id), suffix)
         return self._queue(queue_name).status(id, self._options["group"])
 
     def work(self, queue_names: Sequence[str] = (), **options: Unpack[WorkOptions]) -> None:
@@ -96,7 +103,7 @@ class StreamdBackend(BaseTaskBackend):
         """Is the worker's handler. It sends task_finished once the task has succeeded or is dead."""
         queue_name = message.stream.removeprefix(self._options["prefix"])
         task = _find(message).using(queue_name=queue_name, backend=self.alias)
-        result = self._result(task, message.id, message.json(_Arguments))
+        result = self._result(task, self._task_id(message.id, queue_name), message.json(_Arguments))
         now = timezone.now()
         _update(result, status=TaskResultStatus.RUNNING, started_at=now, last_attempted_at=now)
         result.worker_ids.extend([self._options["group"]] * message.attempt)  # Django counts attempts so
@@ -115,6 +122,13 @@ class StreamdBackend(BaseTaskBackend):
             raise
         _update(result, _return_value=value)
         self._finish(result, TaskResultStatus.SUCCESSFUL)
+
+    def _task_id(self, entry: str, queue_name: str) -> str:
+        """Returns an id that is unique in the backend. That of an entry is unique only in its stream."""
+        if queue_name == DEFAULT_TASK_QUEUE_NAME or len(self.queues) == 1:
+            return entry
+        id = entry + "@" + queue_name  # formatting gives the name of an enum of strings
+        return id if len(id) <= _MAX_ID else f"{entry}@{hashlib.sha256(queue_name.encode()).hexdigest()[:16]}"
 
     def _finish(self, result: TaskResult, status: Any) -> None:
         _update(result, status=status, finished_at=timezone.now())
