@@ -93,7 +93,9 @@ func ExampleMessage_Outcome() {
 
 func ExampleMayExist() {
 	q := queue.New(rdb, "checkouts").WithTimeout(30 * time.Second) // a web server takes a second or two
-	switch _, err := Bill.Add(context.Background(), q, Order{Cents: 1990}, queue.IdempotencyKey("order-17")); {
+	type Parcel struct{ Order string }
+	ship := queue.NewJob[Parcel]("ship").WithIdempotencyKey(func(p Parcel) string { return p.Order })
+	switch _, err := ship.Add(context.Background(), q, Parcel{Order: "17"}); {
 	case err == nil:
 		fmt.Println("added")
 	case queue.MayExist(err):
