@@ -4,8 +4,9 @@ import { Redis } from "ioredis";
 import { Job, Probe, Queue, router, UnavailableError } from "streamd";
 import { z } from "zod";
 
-const Order = z.object({ cents: z.int().positive() });
-const bill = new Job("bill", Order);
+const Order = z.object({ number: z.int(), cents: z.int().positive() });
+// An order is billed once, so a client can repeat a request whose job may exist.
+const bill = new Job("bill", Order).with({ idempotencyKey: (order) => order.number });
 
 const redis = new Redis(process.env.STREAMD_URL ?? "redis://127.0.0.1:6379", { lazyConnect: true });
 const orders = new Queue(redis, "orders", { timeout: 2000 });
@@ -15,8 +16,7 @@ const app = express().use(express.json());
 app.post("/orders", async (request, response) => {
   const order = Order.safeParse(request.body);
   if (!order.success) return response.status(400).json({ error: z.prettifyError(order.error) });
-  // With the same key, a client can repeat a request whose job may exist.
-  const id = await bill.add(orders, order.data, { idempotencyKey: request.get("Idempotency-Key") });
+  const id = await bill.add(orders, order.data);
   response.status(202).json({ id });
 });
 

@@ -1,7 +1,8 @@
+import type { Attempt } from "./attempt";
 import { Report } from "./errors";
-import type { Details, Group } from "./group";
-import { type Later, leavesOf, Message, Permanent } from "./message";
-import type { Logger } from "./options";
+import type { Group } from "./group";
+import type { Details, Logger } from "./log";
+import { attemptOf, type Later, leavesOf, Message, outcomeOfFailure, Permanent } from "./message";
 import type { Command } from "./values";
 
 export type Entry = [id: Buffer, words: Buffer[], attempt: number, receipt: Buffer];
@@ -19,7 +20,10 @@ const REASONS = { timeout: "the handler exceeded its timeout", loss: "the delive
 
 /** A message that the worker has read and not yet settled. Times are performance.now(). */
 export class Delivery {
+  /** The handler may overwrite any of its properties, so the worker reads none. */
   readonly message: Message;
+  readonly id: string;
+  readonly attempt: Attempt;
   readonly receipt: string;
   startedAt = Infinity;
   /** When the read, or the last confirmed heartbeat, was sent. */
@@ -32,6 +36,7 @@ export class Delivery {
   lost = false;
   cancelledBy?: keyof typeof REASONS;
   outcome?: Outcome;
+  readonly #job: string;
   #deathLogged = false;
 
   constructor(
@@ -39,29 +44,34 @@ export class Delivery {
     [id, words, attempt, receipt]: Entry,
     askedAt: number,
   ) {
-    this.message = new Message(group.stream, id.toString(), words, attempt, group.isLast(attempt));
+    this.id = id.toString();
+    this.message = new Message(group.stream, this.id, words, attempt, group.isLast(attempt));
+    this.#job = this.message.name;
+    this.attempt = attemptOf(this.message);
+    this.attempt.group = group;
     this.receipt = receipt.toString();
     this.confirmedAt = askedAt;
   }
 
   log(level: keyof Logger, event: string, details?: Details, error?: Error): void {
-    const { id, attempt, name, context } = this.message;
-    const write = () => this.group.log(level, event, { id, attempt, ...(name && { job: name }), ...details }, error);
+    const { number, context } = this.attempt;
+    const all = { id: this.id, attempt: number, ...(this.#job && { job: this.#job }), ...details };
+    const write = () => this.group.log(level, event, all, error);
     if (context) context.runInAsyncScope(write);
     else write();
   }
 
   cancel(cause: keyof typeof REASONS): void {
     this.cancelledBy ??= cause;
-    this.message.recalled = this.cancelledBy !== "timeout";
-    this.message.abort(new Error(REASONS[cause]));
+    this.attempt.recalled = this.cancelledBy !== "timeout";
+    this.attempt.aborter.abort(new Error(REASONS[cause]));
   }
 
   /** Interprets an exception, and logs a failure. */
   outcomeOf(thrown: unknown): Outcome {
     const errors = leavesOf(thrown);
-    if (this.message.outcomeOfFailure(thrown) === "postponed") {
-      if (this.message.recalled) return GIVE_BACK;
+    if (outcomeOfFailure(this.attempt, thrown) === "postponed") {
+      if (this.attempt.recalled) return GIVE_BACK;
       return { verb: "SILENT", delay: (errors as Later[]).reduce((longest, { delay }) => Math.max(longest, delay), 0) };
     }
     const report = new Report(thrown);
@@ -74,8 +84,10 @@ export class Delivery {
 
   /** Fails the attempt, and logs the death if it was the last. */
   failure(error: string, minDelay = 0, exception = new Error(error)): Outcome {
-    if (this.message.lastAttempt) this.#logDeath(error, exception);
-    return { verb: "FAIL", delay: Math.max(this.group.retryDelay(this.message.attempt), minDelay), error };
+    const { number, last, lastOfGroup, limits } = this.attempt;
+    if (last) this.#logDeath(error, exception);
+    if (last && !lastOfGroup) return { verb: "FATAL", error };
+    return { verb: "FAIL", delay: Math.max(this.group.retryDelay(number, limits?.backoff), minDelay), error };
   }
 
   #logDeath(text: string, exception: Error): void {
@@ -101,6 +113,6 @@ export function byGroup(deliveries: Delivery[]): Delivery[][] {
 
 export function deliveryCommand(verb: string, part: Delivery[]): Command {
   const command: Command = ["XDELIVERY", ...part[0].group.where, verb, "IDS", part.length];
-  for (const delivery of part) command.push(delivery.message.id, delivery.receipt);
+  for (const delivery of part) command.push(delivery.id, delivery.receipt);
   return command;
 }

@@ -2,7 +2,7 @@
 import { types } from "node:util";
 import { Report } from "./errors";
 import { Link } from "./link";
-import { checkHandler, GENERATOR, type Handler, Message } from "./message";
+import { attemptOf, checkHandler, GENERATOR, type Handler, Message, outcomeOfFailure } from "./message";
 import { aroundHandler, checkMiddleware, type Middleware } from "./middleware";
 import { checkNames } from "./options";
 import type { TraceRow } from "./status";
@@ -74,13 +74,14 @@ export class FakeClient {
     try {
       if (types.isGeneratorObject(await run(m))) throw new TypeError(GENERATOR);
     } catch (error) {
-      const outcome = m.outcomeOfFailure(error);
+      const outcome = outcomeOfFailure(attemptOf(m), error);
       const failure = { attempts: attempt, error: new Report(error).text() };
       Object.assign(record ?? {}, { event: EVENTS[outcome] }, outcome === "postponed" ? {} : failure);
       throw error;
     }
     Object.assign(record ?? {}, { event: EVENTS.done, attempts: attempt });
-    if (m.result) this.#add(m.result.stream, m.result.words);
+    const { result } = attemptOf(m);
+    if (result) this.#add(result.stream, result.words);
   }
 
   #answer([name, ...words]: Command): unknown {

@@ -1,9 +1,8 @@
 import { Keeper } from "./keep";
 import { code, isError, type Retrier } from "./link";
-import type { Logger, Settings } from "./options";
+import { type Details, type Logger, writeLog } from "./log";
+import type { Settings } from "./options";
 import { pairs, parseMs, quoteWord } from "./values";
-
-export type Details = Record<string, string | number | Error>;
 
 const RETENTION = ["DELETEACKED", "MAXLEN", "MAXAGE", "MAXBYTES", "TTL", "TTLFIELD"];
 
@@ -16,6 +15,7 @@ export class Group {
   unsettled = 0;
   #options: Record<string, string> = {};
   readonly #keeper?: Keeper;
+  readonly #warnedJobs = new Set<string>();
 
   constructor(
     readonly stream: string,
@@ -26,10 +26,8 @@ export class Group {
   }
 
   log(level: keyof Logger, event: string, details: Details = {}, error?: Error): void {
-    const all = Object.entries({ stream: this.stream, group: this.settings.group, ...details });
-    const line = `${event} ${all.map(([name, value]) => `${name}=${quote(value)}`).join(" ")}`;
-    if (error) this.settings.logger.error(line, error);
-    else this.settings.logger[level](line);
+    const { logger, group } = this.settings;
+    writeLog(logger, level, event, { stream: this.stream, group, ...details }, error);
   }
 
   /** Creates the group only if it is missing, which takes memory and a permission. */
@@ -86,10 +84,20 @@ export class Group {
     return attempts > 0 && attempt >= attempts;
   }
 
-  /** Adds jitter to BACKOFF, so that messages that failed together come back apart. */
-  retryDelay(attempt: number): number {
-    const waits = this.#options.BACKOFF.split(",");
-    return Math.floor(parseMs(waits[attempt - 1] ?? waits.at(-1)) * (1 + Math.random() / 4));
+  /** Warns once for each job that wants more attempts than MAXDELIVER. */
+  warnOfCeiling(job: string, attempts: number): void {
+    const limit = Number(this.#options.MAXDELIVER);
+    if (!limit || attempts <= limit || this.#warnedJobs.has(job)) return;
+    this.#warnedJobs.add(job);
+    const fix = `XGROUP CFGSET ${this.where.map(quoteWord).join(" ")} MAXDELIVER ${attempts}`;
+    this.log("warn", "the job wants more attempts than its group allows", { job, attempts, limit, fix });
+  }
+
+  /** Adds jitter to a job's backoff or to BACKOFF, so that messages that failed together come back apart. */
+  retryDelay(attempt: number, backoff?: readonly number[]): number {
+    const waits = backoff ?? this.#options.BACKOFF.split(",").map(parseMs);
+    const delay = Math.floor((waits[attempt - 1] ?? waits.at(-1)) * (1 + Math.random() / 4));
+    return backoff ? Math.max(delay, 1) : delay; // without a DELAY, the server would apply BACKOFF
   }
 
   /** Call it after a read that got nothing, because the server does not always know the lag. */
@@ -138,10 +146,4 @@ export class Group {
 /** Gives equal durations in the value of an option the same spelling. */
 function inMs(value: string): string {
   return value.replace(/\d+[a-z]+/g, (duration) => String(parseMs(duration)));
-}
-
-function quote(value: Details[string]): string {
-  // A refused connection to a host with several addresses has a code, but no message.
-  const text = String(isError(value) ? value.message || (value as NodeJS.ErrnoException).code : value);
-  return /^[\w.,:{}/-]+$/.test(text) ? text : JSON.stringify(text);
 }

@@ -10,10 +10,11 @@
  */
 export { UnavailableError } from "./call";
 export { type Added, FakeClient, type RunOptions, type Scheduled } from "./fake";
-export { Job, router } from "./job";
+export { Job, type JobOptions, router } from "./job";
+export type { Logger } from "./log";
 export { type Handler, Later, Message, type Outcome, Permanent, type Route } from "./message";
 export type { Addition, AddMiddleware, Middleware } from "./middleware";
-export type { AddManyOptions, AddOptions, CallOptions, Logger, QueueOptions } from "./options";
+export type { AddManyOptions, AddOptions, CallOptions, QueueOptions } from "./options";
 export type { ScheduleOptions, WorkOptions } from "./options";
 export { type Health, Probe } from "./probe";
 export { AddManyError, Queue } from "./queue";

@@ -1,17 +1,25 @@
 // Named jobs. The field `job` has the name, and the field `data` the payload as JSON.
-import { checkHandler, type Handler, type Message, payloadOf, Route } from "./message";
+import type { Limits } from "./attempt";
+import { checkKeys, type Keys, withKeys } from "./keys";
+import { applyLimits, checkHandler, type Handler, Message, payloadOf, Route } from "./message";
 import type { AddManyOptions, AddOptions, ScheduleOptions } from "./options";
-import type { Queue } from "./queue";
+import { checkAddNames, checkLimits, checkNames } from "./options";
+import { Queue } from "./queue";
 import { exactJSON, isSchema, type StandardSchema, validate } from "./schema";
-import { jsonFields, nonempty } from "./values";
+import { type Fields, jsonFields, nonempty } from "./values";
 
 /** A queue, whatever the type of its own payloads. */
 type AnyQueue = Pick<Queue, "add" | "addMany" | "schedule">;
+
+/** The keys and limits of a job, for `Job.with`. */
+export interface JobOptions<Input = unknown> extends Keys<Input>, Limits {}
 
 /** A kind of job, for any queue. Producers pass an Input, and its handler gets an Output. */
 export class Job<Input = unknown, Output = Input> {
   readonly name: string;
   readonly #schema?: StandardSchema<Input, Output>;
+  #keys?: Keys<Input>;
+  #limits?: Limits;
 
   /** Without a schema, the payload must be plain JSON, and nothing checks its shape at run time. */
   constructor(name: string, schema?: StandardSchema<Input, Output>) {
@@ -22,18 +30,33 @@ export class Job<Input = unknown, Output = Input> {
     this.#schema = schema;
   }
 
-  /** Adds the job once, and returns its id. */
-  async add(queue: AnyQueue, payload: Input, options?: AddOptions): Promise<string> {
-    return checkQueue(queue).add(await this.encode(payload), options);
+  /** Returns a copy of the job with these keys and limits. Those that the options leave out stay. */
+  with(options: JobOptions<Input>): Job<Input, Output> {
+    checkNames(options, ["idempotencyKey", "unique", "debounce", "attempts", "backoff", "timeout"]);
+    const copy = new Job(this.name, this.#schema);
+    copy.#keys = checkKeys({ ...this.#keys, ...options });
+    copy.#limits = checkLimits({ ...this.#limits, ...options });
+    return copy;
   }
 
-  /** Adds a job for each payload, as `Queue.addMany` does. It adds none if it refuses a payload. */
+  /** Adds the job once, and returns its id. */
+  async add(queue: AnyQueue, payload: Input, options?: AddOptions): Promise<string> {
+    checkQueue(queue);
+    if (!this.#keys) return queue.add(await this.encode(payload), options);
+    return queue.add(...(await this.#encodeWithKeys(this.#keys, payload, options)));
+  }
+
+  /** Adds a job for each payload, as `Queue.addMany` does. It adds none if it refuses a payload or a key. */
   async addMany(queue: AnyQueue, payloads: Iterable<Input>, options?: AddManyOptions): Promise<string[]> {
     checkQueue(queue);
     if (typeof payloads !== "object" || !payloads?.[Symbol.iterator]) {
       throw new TypeError("addMany takes a list of payloads");
     }
-    return queue.addMany(await Promise.all([...payloads].map((payload) => this.encode(payload))), options);
+    const keys = this.#keys;
+    if (!keys) return queue.addMany(await Promise.all([...payloads].map((payload) => this.encode(payload))), options);
+    if (!(queue instanceof Queue)) throw new TypeError("addMany of a job with a key takes a Queue, and no wrapper");
+    const jobs = await Promise.all([...payloads].map((payload) => this.#encodeWithKeys(keys, payload, options)));
+    return queue.addEach(jobs.map(([fields]) => fields), options ?? {}, jobs.map(([, own]) => own));
   }
 
   /** Makes or replaces a schedule, and returns the time of its next job. */
@@ -66,9 +89,34 @@ export class Job<Input = unknown, Output = Input> {
   /** Returns a route for `router`. */
   handle(handler: (message: Message, payload: Output) => unknown): Route {
     checkHandler(handler);
-    if (!this.#schema) return new Route(this.name, (m) => handler(m, m.json() as Output));
-    return new Route(this.name, async (m) => handler(m, await this.decode(m.fields)));
+    const run: Handler = this.#schema
+      ? async (m) => handler(m, await this.decode(m.fields))
+      : (m) => handler(m, (isStandIn(m) ? m.json() : payloadOf(m.fields)) as Output);
+    const limits = this.#limits;
+    if (!limits) return new Route(this.name, run);
+    return new Route(this.name, (m) => {
+      if (!isStandIn(m)) applyLimits(m, this.name, limits);
+      return run(m);
+    });
   }
+
+  /** Reads the keys before any await, after which the caller may have changed the payload. */
+  async #encodeWithKeys(keys: Keys<Input>, payload: Input, options: AddOptions = {}): Promise<[Fields, AddOptions]> {
+    checkAddNames(options);
+    const encoding = this.encode(payload);
+    try {
+      const own = withKeys(this.name, keys, payload, options);
+      return [await encoding, own];
+    } catch (error) {
+      await encoding; // the refusal of a payload says more than that of its key
+      throw error;
+    }
+  }
+}
+
+/** Reports whether the caller, such as a unit test, has passed an object of its own for a message. */
+function isStandIn(m: Message): boolean {
+  return !(m instanceof Message);
 }
 
 function checkQueue(queue: AnyQueue): AnyQueue {
@@ -86,8 +134,9 @@ export function router(...routes: Route[]): Handler {
     handlers.set(route.name, route.handler);
   }
   return (m) => {
-    const handler = handlers.get(m.name);
+    const name = isStandIn(m) ? m.name : (m.fields.job ?? "");
+    const handler = handlers.get(name);
     if (handler) return handler(m);
-    throw new Error(m.name ? `no handler for the job ${JSON.stringify(m.name)}` : "the message has no field job");
+    throw new Error(name ? `no handler for the job ${JSON.stringify(name)}` : "the message has no field job");
   };
 }

@@ -1,5 +1,5 @@
-import type { Details, Group } from "./group";
 import { code, isError, type Retrier } from "./link";
+import type { Details, Logger } from "./log";
 import { pairs, parseMs, quoteWord } from "./values";
 
 // Changes KEEP from ARGV[1] to ARGV[2], and if ARGV[3] is 1, only for a stream with one group. It
@@ -18,6 +18,12 @@ redis.call('XCFGSET', KEYS[1], 'KEEP', ARGV[2])
 return 1`;
 const TRIES = 4;
 
+/** The part of a group that a keeper uses. */
+interface Owner {
+  readonly stream: string;
+  log(level: keyof Logger, event: string, details: Details): void;
+}
+
 interface Change {
   from: string;
   maxAge: string;
@@ -33,7 +39,7 @@ export class Keeper {
   #warned = false;
 
   constructor(
-    private readonly group: Group,
+    private readonly group: Owner,
     private readonly keep: string,
   ) {}
 

@@ -96,6 +96,8 @@ interface RetryRules {
   giveUp: () => boolean;
   /** Gets each try's error and number. */
   observe?: (error: Error | undefined, failures: number) => void;
+  /** Runs between the pause and the next try. */
+  beforeRetry?: () => Promise<void>;
   waitsForMemory?: boolean;
   caller?: Caller;
 }
@@ -122,6 +124,7 @@ export class Retrier {
       if (!rest.length) return replies;
       const pause = (failures > 25 ? 500 : 10 << Math.min(failures, 4)) * (1 + Math.random());
       await sleep(pause, undefined, { signal }).catch(() => {});
+      if (!this.rules.giveUp()) await this.rules.beforeRetry?.();
       if (signal?.aborted || this.rules.giveUp()) return replies;
     }
   }

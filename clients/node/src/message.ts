@@ -1,9 +1,9 @@
 // The types that a handler uses.
-import type { AsyncResource } from "node:async_hooks";
 import { types } from "node:util";
+import { Attempt, type Limits } from "./attempt";
 import { membersOf } from "./errors";
 import { isSchema, type StandardSchema, validate } from "./schema";
-import { entryWords, type Fields, milliseconds, nonempty, pairs, type Word } from "./values";
+import { entryWords, type Fields, milliseconds, nonempty, pairs } from "./values";
 
 /** A return acknowledges the message, and an exception fails the attempt. A promise is awaited. */
 export type Handler<T = unknown> = (message: Message<T>) => unknown;
@@ -51,6 +51,12 @@ export function leavesOf(thrown: unknown): unknown[] {
   return leaves.length ? leaves : [thrown];
 }
 
+export function outcomeOfFailure(attempt: Attempt, thrown: unknown): Exclude<Outcome, "done"> {
+  const errors = leavesOf(thrown);
+  if (attempt.recalled || errors.every((error) => error instanceof Later)) return "postponed";
+  return attempt.last || errors.every((error) => error instanceof Permanent) ? "dead" : "failed";
+}
+
 function badPayload(reason: string): Permanent {
   return new Permanent(`the field data is not the expected JSON: ${reason}`);
 }
@@ -71,17 +77,14 @@ export function payloadOf(
   return validate(check, value, badPayload);
 }
 
+const ATTEMPT = Symbol("attempt");
+
 /** One delivery of an entry of a stream. T is the type of its JSON payload. */
 export class Message<T = unknown> {
   readonly fields: Record<string, string>;
-  /** @internal */
-  result?: { stream: string; words: Word[] };
-  /** @internal A stop or a loss has cancelled the handler, so a failure does not count. */
-  recalled?: boolean;
-  /** @internal The asynchronous context that middleware gave the handler. The log gets it too. */
-  context?: AsyncResource;
+  /** @internal A symbol also works through a Proxy, and a function keeps a deep freeze out. */
+  declare readonly [ATTEMPT]: () => Attempt;
   readonly #words: (string | Buffer)[];
-  #aborter?: AbortController; // costs more than the rest of a message, so it is made on demand
 
   /** `words` has the names and values of the fields in turn. */
   constructor(
@@ -94,6 +97,8 @@ export class Message<T = unknown> {
   ) {
     this.#words = words;
     this.fields = pairs(words);
+    const record = new Attempt(attempt, lastAttempt);
+    this[ATTEMPT] = () => record;
   }
 
   /** The name of the job, or "" if the message has none. */
@@ -101,10 +106,14 @@ export class Message<T = unknown> {
     return this.fields.job ?? "";
   }
 
+  /** A handler may keep its own value here. The router and the log ignore it. */
+  set name(value: string) {
+    Object.defineProperty(this, "name", { value, enumerable: true, writable: true, configurable: true });
+  }
+
   /** Aborts if the delivery is lost, or `timeout` or `stopTimeout` is over. Throw then. */
   get signal(): AbortSignal {
-    this.#aborter ??= new AbortController();
-    return this.#aborter.signal;
+    return attemptOf(this).aborter.signal;
   }
 
   /** Returns the exact bytes of a field. */
@@ -126,14 +135,7 @@ export class Message<T = unknown> {
 
   /** Says what the worker will do if the handler ends with this error, or with none. */
   outcome(error?: unknown): Outcome {
-    return error === undefined || error === null ? "done" : this.outcomeOfFailure(error);
-  }
-
-  /** @internal */
-  outcomeOfFailure(thrown: unknown): Exclude<Outcome, "done"> {
-    const errors = leavesOf(thrown);
-    if (this.recalled || errors.every((error) => error instanceof Later)) return "postponed";
-    return this.lastAttempt || errors.every((error) => error instanceof Permanent) ? "dead" : "failed";
+    return error === undefined || error === null ? "done" : outcomeOfFailure(attemptOf(this), error);
   }
 
   /**
@@ -141,12 +143,18 @@ export class Message<T = unknown> {
    * both streams must share a slot, as "orders" and "{orders}:invoices" do.
    */
   setResult(stream: string, fields: Fields): void {
-    this.result = { stream: nonempty("stream", stream), words: entryWords(fields) };
+    attemptOf(this).result = { stream: nonempty("stream", stream), words: entryWords(fields) };
   }
+}
 
-  /** @internal */
-  abort(reason: Error): void {
-    this.#aborter ??= new AbortController();
-    this.#aborter.abort(reason);
-  }
+export function attemptOf(m: Message): Attempt {
+  return m[ATTEMPT]();
+}
+
+/** Puts a message under the limits of its job. */
+export function applyLimits(m: Message, job: string, limits: Limits): void {
+  const attempt = attemptOf(m);
+  attempt.limits = limits;
+  Reflect.set(m, "lastAttempt", attempt.last); // an assignment would throw if the message is frozen
+  if (limits.attempts) attempt.group?.warnOfCeiling(job, limits.attempts);
 }

@@ -1,7 +1,7 @@
 // Runs middleware around adding and around handlers.
 import { AsyncResource } from "node:async_hooks";
 import { types } from "node:util";
-import type { Message } from "./message";
+import { attemptOf, type Message } from "./message";
 import type { Fields } from "./values";
 
 /** Runs around a handler. It must call `next` or throw, and may catch or replace the error. */
@@ -30,7 +30,7 @@ export function checkMiddleware<M>(name: string, list: readonly M[] = []): M[] {
 export function aroundHandler(layers: Middleware[], handler: (m: Message) => unknown): (m: Message) => unknown {
   if (!layers.length) return handler;
   const run = async (m: Message) => {
-    m.context = new AsyncResource("streamd");
+    attemptOf(m).context = new AsyncResource("streamd");
     try {
       return await handler(m);
     } catch (error) {

@@ -1,5 +1,7 @@
 // The options of all calls, and their checks. Durations are milliseconds.
 import { inspect } from "node:util";
+import type { Limits } from "./attempt";
+import { type Logger, STDERR } from "./log";
 import { type AddMiddleware, checkMiddleware, type Middleware } from "./middleware";
 import { Probe } from "./probe";
 import { milliseconds, nonempty, whole, type Word } from "./values";
@@ -41,11 +43,6 @@ export interface ScheduleOptions extends CallOptions {
   noOverlap?: boolean;
 }
 
-export type Logger = Record<"info" | "warn", (line: string) => unknown> & {
-  /** The record of a dead message has a copy of its error, with name, message, stack and causes. */
-  error: (line: string, error?: Error) => unknown;
-};
-
 export interface WorkOptions {
   /** So many handlers run at once. The default is 1. */
   concurrency?: number;
@@ -80,12 +77,6 @@ export interface WorkOptions {
   probe?: Probe;
 }
 
-const STDERR: Logger = {
-  info: console.error,
-  warn: console.error,
-  error: (line, error) => (error ? console.error("%s\n%s", line, inspect(error)) : console.error(line)),
-};
-
 export function checkNames<O extends object>(options: O, names: (keyof O & string)[]): void {
   if (typeof options !== "object") throw new TypeError(`the options must be an object, not ${inspect(options)}`);
   const unknown = Object.keys(options).find((name) => !(names as string[]).includes(name));
@@ -96,8 +87,12 @@ export function timeoutOf({ timeout }: CallOptions): number | undefined {
   return timeout === undefined ? undefined : milliseconds("timeout", timeout, 1);
 }
 
-export function addWords(options: AddOptions): Word[] {
+export function checkAddNames(options: AddOptions): void {
   checkNames(options, ["delay", "ttl", "unique", "debounce", "idempotencyKey", "timeout"]);
+}
+
+export function addWords(options: AddOptions): Word[] {
+  checkAddNames(options);
   const { unique, debounce } = options;
   const words: Word[] = [];
   const ttl = milliseconds("ttl", options.ttl ?? 0);
@@ -122,6 +117,22 @@ export function scheduleWords(options: ScheduleOptions): Word[] {
   throw new TypeError("a schedule takes either every, or cron with an optional tz");
 }
 
+function checkBackoff(backoff: readonly number[]): number[] {
+  if (!Array.isArray(backoff) || backoff.length < 1 || backoff.length > 64) {
+    throw new TypeError(`backoff takes a list of 1 to 64 durations, not ${inspect(backoff)}`);
+  }
+  return Array.from(backoff, (wait: number) => milliseconds("backoff", wait));
+}
+
+/** Returns a copy of a job's limits, or undefined if there are none. */
+export function checkLimits({ attempts, backoff, timeout }: Limits): Limits | undefined {
+  const limits: Limits = {};
+  if (attempts !== undefined) limits.attempts = whole("attempts", attempts, 1);
+  if (backoff !== undefined) limits.backoff = checkBackoff(backoff);
+  if (timeout !== undefined) limits.timeout = milliseconds("timeout", timeout, 1);
+  return Object.keys(limits).length ? limits : undefined;
+}
+
 export type Settings = ReturnType<typeof settingsOf>;
 
 /** Checks the options of a worker, and fills in the defaults. */
@@ -137,12 +148,7 @@ export function settingsOf(stream: string, group: string, options: WorkOptions) 
   }
   const groupOptions: Record<string, string> = {};
   if (attempts !== undefined) groupOptions.MAXDELIVER = String(whole("attempts", attempts, 1));
-  if (backoff !== undefined) {
-    if (!Array.isArray(backoff) || backoff.length < 1 || backoff.length > 64) {
-      throw new TypeError(`backoff takes a list of 1 to 64 durations, not ${inspect(backoff)}`);
-    }
-    groupOptions.BACKOFF = backoff.map((wait) => `${milliseconds("backoff", wait)}ms`).join();
-  }
+  if (backoff !== undefined) groupOptions.BACKOFF = checkBackoff(backoff).map((wait) => `${wait}ms`).join();
   return {
     streams: [stream, ...lowerPriority.map((name) => nonempty("lowerPriority", name))],
     group: nonempty("group", group),

@@ -1,5 +1,3 @@
-import type { State } from "./state";
-
 const FRESH_MS = 5000;
 
 export interface Health {
@@ -15,9 +13,21 @@ export interface Health {
   stuck: number;
 }
 
+/** The part of a worker's state that a probe reads. */
+interface Watched {
+  stuck: ReadonlySet<unknown>;
+  running: number;
+  answeredAt: number;
+  offline: boolean;
+  joined: boolean;
+  stopping: boolean;
+  ended: boolean;
+  error?: Error;
+}
+
 /** Tells the health of the worker that has it as the option `probe`. */
 export class Probe {
-  #state?: State;
+  #state?: Watched;
 
   /** Sends no request. */
   health(): Health {
@@ -28,13 +38,13 @@ export class Probe {
   }
 
   /** @internal */
-  watch(state: State): void {
+  watch(state: Watched): void {
     if (this.#state && !this.#state.ended) throw new TypeError("another worker has this probe: give each its own");
     this.#state = state;
   }
 }
 
-function reasonOf(state: State): string {
+function reasonOf(state: Watched): string {
   if (state.error) return state.error.message;
   if (state.ended) return "stopped";
   if (state.stopping) return "stopping";

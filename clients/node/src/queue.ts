@@ -7,12 +7,15 @@ import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware"
 import type { AddManyOptions, AddOptions, CallOptions, QueueOptions, ScheduleOptions, WorkOptions } from "./options";
 import { addWords, checkNames, scheduleWords, settingsOf, timeoutOf } from "./options";
 import { MAX_TOKENS, withTokens } from "./producers";
-import { type Client, serverOf } from "./server";
+import { type Client, serverOf, warnOfSelect } from "./server";
 import { type Status, statusOf, type TraceRow } from "./status";
 import { type Command, entryWords, type Fields, jsonFields, nonempty, type Word } from "./values";
 import { stopOnSignals, Worker } from "./worker";
 
 type Entry = (string | Buffer)[];
+
+/** The idempotency key and the other options of one XADD. */
+type Head = { key?: string; words: Word[] };
 
 const BATCH_BYTES = 1 << 20;
 
@@ -38,12 +41,14 @@ export class AddManyError extends Error {
  */
 export class Queue<T = unknown> {
   readonly stream: string;
+  readonly #client?: Client;
   readonly #link: Link;
   readonly #timeout?: number;
   readonly #middleware: AddMiddleware[];
 
   constructor(client: Client | FakeClient, stream: string, options: QueueOptions = {}) {
     this.#link = client instanceof FakeClient ? client.link : linkOf(client);
+    if (!(client instanceof FakeClient)) this.#client = client;
     this.stream = nonempty("stream", stream);
     checkNames(options, ["timeout", "addMiddleware"]);
     this.#timeout = timeoutOf(options);
@@ -71,16 +76,22 @@ export class Queue<T = unknown> {
 
   /** Adds messages in few round trips, each once. It is not atomic: see AddManyError. */
   async addMany(messages: Iterable<Fields>, options: AddManyOptions = {}): Promise<string[]> {
+    return this.addEach(messages, options, []);
+  }
+
+  /** @internal As addMany, but a message has the options at its index in `own`, if there are any. */
+  async addEach(messages: Iterable<Fields>, options: AddManyOptions, own: AddOptions[]): Promise<string[]> {
     checkNames(options, ["delay", "ttl", "timeout"]);
-    const words = addWords(options);
+    const shared = { words: addWords(options) };
+    const heads = own.map((one) => ({ key: one.idempotencyKey, words: addWords(one) }));
     const call = this.#call("add", options);
-    return this.#adding([...messages], (entries) => this.#addBatches(call, words, entries));
+    return this.#adding([...messages], (entries) => this.#addBatches(call, (i) => heads[i] ?? shared, entries));
   }
 
   /** Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did. */
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
     checkNames(options, ["timeout"]);
-    return (await this.#call("write", options).send("EVAL", CANCEL_SCRIPT, 1, this.stream, nonempty("id", id))) === 1;
+    return (await this.#call("write", options).send("EVAL", CANCEL_SCRIPT, 1, this.stream, entryID(id))) === 1;
   }
 
   /** Makes or replaces a schedule, and returns the time of its next message. */
@@ -100,7 +111,7 @@ export class Queue<T = unknown> {
     checkNames(options, ["timeout"]);
     nonempty("group", group);
     try {
-      const rows = await this.#call("read", options).send("XTRACE", this.stream, nonempty("id", id));
+      const rows = await this.#call("read", options).send("XTRACE", this.stream, entryID(id));
       return statusOf(rows as TraceRow[], group);
     } catch (error) {
       const isUnknown = code(error) === "ERR" && /no such key|Invalid stream ID/.test((error as Error).message);
@@ -111,6 +122,7 @@ export class Queue<T = unknown> {
 
   /** Starts a worker of a consumer group in the background. It ignores signals. */
   start(group: string, handler: Handler<T>, options: WorkOptions = {}): Worker {
+    if (this.#client) warnOfSelect(this.#client);
     return new Worker(this.#link, settingsOf(this.stream, group, options), handler as Handler);
   }
 
@@ -120,6 +132,7 @@ export class Queue<T = unknown> {
   }
 
   #call(kind: "add" | "write" | "read", options: CallOptions): Call {
+    if (this.#client) warnOfSelect(this.#client);
     return new Call(this.#link, kind, timeoutOf(options) ?? this.#timeout);
   }
 
@@ -136,12 +149,14 @@ export class Queue<T = unknown> {
     return wrapped({ stream: this.stream, messages: messages.map((fields) => ({ ...fields })) });
   }
 
-  async #addBatches(call: Call, words: Word[], entries: Entry[]): Promise<string[]> {
+  async #addBatches(call: Call, headOf: (index: number) => Head, entries: Entry[]): Promise<string[]> {
     const ids: string[] = [];
     for (const batch of batches(entries)) {
       await withTokens(batch.length, async (name, first) => {
-        const head = ["XADD", this.stream, "IDMP", name] as const;
-        const commands = batch.map((entry, i): Command => [...head, first + i, ...words, ...entry]);
+        const commands = batch.map((entry, i): Command => {
+          const { key, words } = headOf(ids.length + i);
+          return ["XADD", this.stream, "IDMP", key ?? name, key ? 0 : first + i, ...words, ...entry];
+        });
         const replies = await call.pipeline(commands);
         ids.push(...replies.map((reply) => (isError(reply) ? "" : String(reply))));
         const error = replies.find(isError);
@@ -152,6 +167,11 @@ export class Queue<T = unknown> {
     }
     return ids;
   }
+}
+
+/** The id of a Django task may have the form `<entry id>@<queue>`. */
+function entryID(id: string): string {
+  return nonempty("id", id).split("@", 1)[0];
 }
 
 const links = new WeakMap<Client, Link>();

@@ -1,3 +1,4 @@
+import { AsyncResource } from "node:async_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { types } from "node:util";
 import { Delivery, DONE, type Entry, GIVE_BACK } from "./delivery";
@@ -6,16 +7,24 @@ import type { Heartbeats } from "./heartbeat";
 import { type Link, Retrier } from "./link";
 import { checkHandler, GENERATOR, type Handler } from "./message";
 import { aroundHandler } from "./middleware";
+import { Orphans } from "./orphans";
 import type { Settler } from "./settler";
 import { type State, TICK } from "./state";
 
 const READ_BYTES = 256 << 10; // a message gets no heartbeat before the whole reply has arrived
 
+function copyContext(): AsyncResource {
+  return new AsyncResource("streamd");
+}
+
 /** Joins the groups, fills free slots with messages, and runs their handlers. */
 export class Reader {
   active = true;
   emptied = false;
+  readonly orphans: Orphans;
+  readonly #origin = copyContext(); // the context in which the worker was started
   readonly #server: Retrier;
+  readonly #reads: Retrier;
   readonly #handler: Handler;
 
   constructor(
@@ -27,7 +36,17 @@ export class Reader {
   ) {
     checkHandler(handler);
     this.#handler = aroundHandler(state.settings.middleware, handler);
-    this.#server = new Retrier(link, { giveUp: () => state.stopping, observe: state.observe, waitsForMemory: true });
+    this.orphans = new Orphans(state);
+    const rules = { giveUp: () => state.stopping, observe: state.observe, waitsForMemory: true };
+    this.#server = new Retrier(link, rules);
+    this.#reads = new Retrier(link, {
+      ...rules,
+      observe: (error, failures) => {
+        if (error) this.orphans.readFailed();
+        state.observe(error, failures);
+      },
+      beforeRetry: () => this.orphans.search(this.#server),
+    });
   }
 
   async run(): Promise<void> {
@@ -51,6 +70,7 @@ export class Reader {
     const [groups, count] = await state.awaitRoom();
     if (!count) return;
     for (const group of state.groups) await group.maintain(this.#server);
+    if (this.orphans.due) return this.orphans.search(this.#server);
     const batch = await this.#read(groups, count);
     for (const delivery of batch) state.admit(delivery);
     await this.#start(batch);
@@ -65,14 +85,16 @@ export class Reader {
     // A stop waits for the blocked read, because a closed connection could lose deliveries.
     const block = settings.untilEmpty || streams.length < settings.streams.length ? 50 : 500;
     const askedAt = performance.now();
-    const reply = await this.#server.call(
+    const reply = await this.#reads.call(
       "XREADGROUP", "GROUP", settings.group, consumer, "MAXCOUNT", count, "MAXSIZE", READ_BYTES, "BLOCK", block,
       "WITHRECEIPTS", "STREAMS", ...streams, ...streams.map(() => ">"),
     );
-    return ((reply ?? []) as [Buffer, Entry[]][]).flatMap(([stream, entries]) => {
+    const batch: Delivery[] = [];
+    for (const [stream, entries] of (reply ?? []) as [Buffer, Entry[]][]) {
       const group = groups[streams.indexOf(stream.toString())];
-      return entries.map((entry) => new Delivery(group, entry, askedAt));
-    });
+      for (const entry of entries) batch.push(new Delivery(group, entry, askedAt));
+    }
+    return batch;
   }
 
   /** Sends heartbeats between synchronous handlers, whose times would else add up beyond VISIBILITY. */
@@ -90,13 +112,24 @@ export class Reader {
     }
   }
 
-  async #handle(delivery: Delivery): Promise<void> {
+  /** Calls the handler in a copy of the worker's context, so that `enterWith` reaches no other job. */
+  #call({ message, attempt }: Delivery): unknown {
     const handler = this.#handler;
+    return this.#origin.runInAsyncScope(copyContext).runInAsyncScope(() => {
+      try {
+        return handler(message);
+      } finally {
+        attempt.context ??= copyContext();
+      }
+    });
+  }
+
+  async #handle(delivery: Delivery): Promise<void> {
     let outcome = DONE;
     delivery.startedAt = performance.now();
     this.state.running++;
     try {
-      const value = await handler(delivery.message);
+      const value = await this.#call(delivery);
       if (types.isGeneratorObject(value)) {
         this.state.fail(new TypeError(GENERATOR));
         outcome = GIVE_BACK;

@@ -25,6 +25,19 @@ export function serverOf(client: Client): Server {
   return client.isCluster ? new ClusterServer(client as Cluster) : new SingleServer((client as Redis).options);
 }
 
+const warnedClients = new WeakSet<Client>();
+
+/** Warns once of a client that has left the database of its options, which the library's connections use. */
+export function warnOfSelect(client: Client): void {
+  const { condition, options } = client as Redis;
+  const used = Number(options.db ?? 0);
+  const selected = Number(condition?.select ?? used);
+  if (selected === used || warnedClients.has(client)) return;
+  warnedClients.add(client);
+  const text = `the client has selected database ${selected}, but its queues use database ${used}`;
+  process.emitWarning(`${text}: name the database in the client's URL or its option db`, { code: "STREAMD_SELECT" });
+}
+
 const PASSWORD_IN_ADDRESS = /[,;?&\s](password|passwd|pass|pwd)\s*=|^[\w-]*:.*@/i;
 
 /** Refuses a connection string in place of an address, which Node would repeat in every error. */

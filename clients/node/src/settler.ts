@@ -33,7 +33,7 @@ export class Settler {
   }
 
   async #send(batch: Delivery[]): Promise<void> {
-    const isPlain = (delivery: Delivery) => delivery.outcome === DONE && !delivery.message.result;
+    const isPlain = (delivery: Delivery) => delivery.outcome === DONE && !delivery.attempt.result;
     const parts = [...byGroup(batch.filter(isPlain)), ...batch.filter((d) => !isPlain(d)).map((d) => [d])];
     const replies = await this.#server.pipeline(parts.map((part) => this.#command(part)));
     if (this.state.ended) return;
@@ -50,11 +50,11 @@ export class Settler {
   }
 
   #command(part: Delivery[]): Command {
-    const { group, message, receipt } = part[0];
+    const { group, id, attempt, receipt } = part[0];
     const { verb, delay, error } = part[0].outcome!;
-    if (verb === "ACK" && message.result) {
-      const { stream, words } = message.result;
-      return ["XACKADD", ...group.where, this.state.consumer, message.id, stream, "RECEIPT", receipt, ...words];
+    if (verb === "ACK" && attempt.result) {
+      const { stream, words } = attempt.result;
+      return ["XACKADD", ...group.where, this.state.consumer, id, stream, "RECEIPT", receipt, ...words];
     }
     const command = deliveryCommand(verb, part);
     if (delay) command.push("DELAY", `${delay}ms`);
@@ -66,7 +66,7 @@ export class Settler {
   #fallBack(delivery: Delivery, error: Error): boolean {
     if (delivery.outcome?.delay && code(error) === "ERR") {
       this.finish(delivery, { ...delivery.failure(delivery.outcome.error ?? error.message), delay: 0 });
-    } else if (delivery.outcome !== DONE || !delivery.message.result) {
+    } else if (delivery.outcome !== DONE || !delivery.attempt.result) {
       return false;
     } else if (lacksRoom("XACKADD", error)) {
       this.#awaitRoom(delivery, error);

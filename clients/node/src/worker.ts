@@ -45,6 +45,7 @@ export class Worker {
       void this.#reader.run();
       await this.#watch(() => state.stopping, Infinity);
       await this.#drain();
+      await this.#reader.orphans.searchAtStop(this.#links.settle);
       if (state.settings.untilEmpty && !this.#reader.emptied) throw new Error("stopped before the group was empty");
       if (state.joined && !state.error) await this.#leave();
     } catch (error) {
@@ -73,7 +74,7 @@ export class Worker {
     const { timeout, cancelWhenCutOff } = this.#state.settings;
     if (delivery.timedOutAt) {
       if (now >= delivery.timedOutAt + GRACE) this.#watchStuck(delivery, now - delivery.timedOutAt - GRACE);
-    } else if (now >= delivery.startedAt + timeout) {
+    } else if (now >= delivery.startedAt + (delivery.attempt.limits?.timeout ?? timeout)) {
       delivery.timedOutAt = now;
       delivery.cancel("timeout");
     } else if (cancelWhenCutOff && now >= Math.max(delivery.confirmedAt, delivery.startedAt) + delivery.group.lease) {
@@ -108,7 +109,7 @@ export class Worker {
     for (const delivery of unsettled) {
       if (delivery.outcome) continue;
       this.#settler.finish(delivery, GIVE_BACK);
-      fail(new Error(`the handler of message ${delivery.message.id} was cancelled, and still runs`));
+      fail(new Error(`the handler of message ${delivery.id} was cancelled, and still runs`));
     }
     if (await this.#watch(() => !unsettled.size, GRACE)) return;
     throw new Error("the server did not confirm the last messages, and may deliver them again");

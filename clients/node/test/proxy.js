@@ -5,6 +5,8 @@ const { connect, createServer } = require("node:net");
 class Proxy {
   /** Returns a reply in place of the server's, "hold" to keep the request back, or nothing to pass it on. */
   intercept = /** @type {(request: string) => string | false | undefined} */ (() => undefined);
+  /** Reports whether the connection breaks in place of this reply. */
+  loses = /** @type {(reply: string) => boolean} */ (() => false);
   /** Everything that clients have sent. */
   received = "";
   accepted = 0;
@@ -45,7 +47,7 @@ class Proxy {
     this.accepted++;
     this.clients.add(client);
     for (const socket of [client, server]) socket.unref().on("error", () => {});
-    server.on("data", (reply) => client.write(reply));
+    server.on("data", (reply) => (this.loses(String(reply)) ? client.destroy() : client.write(reply)));
     client.on("close", () => {
       this.clients.delete(client);
       server.destroy();

@@ -1,12 +1,14 @@
 // TestLibraries in tests/integration starts the servers, and runs this file, which loads the others.
 const { deepEqual, equal, match, ok, rejects, throws } = require("node:assert/strict");
-const { readFileSync } = require("node:fs");
+const { readdirSync, readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { drain, lazy, logger, nothing, Redis, scene, streamd } = require("./scene");
 
-for (const file of ["deadlines", "errors", "fake", "jobs", "middleware", "status"]) require(`./${file}.test`);
+for (const file of readdirSync(__dirname)) {
+  if (file.endsWith(".test.js")) require(`./${file}`);
+}
 
 const { jsonFields, Later, Message, Queue } = streamd;
 const { env } = process;
@@ -58,6 +60,13 @@ scene("cancel", async (queue) => {
   deepEqual([...seen, await queue.cancel(first)], [false, true, false]);
 });
 
+scene("the ids of Django", async (queue) => {
+  const id = `${await queue.add({ n: 1 }, { delay: 3600e3 })}@mail@eu`;
+  equal((await queue.status(id, "g")).state, "delayed");
+  equal((await queue.status("@mail", "g")).state, "unknown");
+  equal(await queue.cancel(id), true);
+});
+
 scene("schedules", async (queue, ask) => {
   equal(await queue.unschedule("a"), false);
   const daily = await queue.schedule("a", { n: 1 }, { cron: "0 9 * * *", tz: "Asia/Tokyo", noOverlap: true });
@@ -95,6 +104,20 @@ scene("TLS and database", async ({ stream }, ask, client) => {
   equal(await ask("XLEN"), 0);
   await client.select(3);
   equal(await ask("XLEN"), 1);
+});
+
+scene("a warning after select", async (queue, ask, client) => {
+  const warnings = [];
+  const note = ({ code, message }) => code === "STREAMD_SELECT" && warnings.push(message);
+  process.on("warning", note);
+  for (const db of [0, 3, 3]) {
+    await client.select(db);
+    await queue.add({ n: 1 });
+  }
+  process.off("warning", note);
+  match(warnings.join("\n"), /^the client has selected database 3, but its queues use database 0: .*$/);
+  await client.select(0);
+  equal(await ask("XLEN"), 3);
 });
 
 test("payloads", () => {

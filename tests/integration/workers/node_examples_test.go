@@ -20,12 +20,11 @@ type expressClient struct {
 	addr string
 }
 
-// ask returns the status and the body of the response. A key goes into the header Idempotency-Key.
-func (c expressClient) ask(method, path, body, key string) string {
+// ask returns the status and the body of the response.
+func (c expressClient) ask(method, path, body string) string {
 	request := kit.Must[*http.Request](c.t)(http.NewRequestWithContext(c.t.Context(), method, "http://"+c.addr+path,
 		strings.NewReader(body)))
 	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("Idempotency-Key", key)
 	response, err := (&http.Client{Timeout: kit.Patience}).Do(request)
 	if err != nil {
 		c.t.Fatal(err)
@@ -34,19 +33,23 @@ func (c expressClient) ask(method, path, body, key string) string {
 	return fmt.Sprintf("%d %s", response.StatusCode, kit.Must[[]byte](c.t)(io.ReadAll(response.Body)))
 }
 
+func (c expressClient) order(number int) string {
+	return c.ask("POST", "/orders", fmt.Sprintf(`{"number":%d,"cents":1990}`, number))
+}
+
 // await repeats a GET until the response matches.
 func (c expressClient) await(path, pattern string) {
 	c.t.Helper()
 	want := regexp.MustCompile(pattern)
-	kit.Until(c.t, path+" to give "+pattern, func() bool { return want.MatchString(c.ask("GET", path, "", "")) })
+	kit.Until(c.t, path+" to give "+pattern, func() bool { return want.MatchString(c.ask("GET", path, "")) })
 }
 
 // bill repeats an order until it is accepted, and waits for the end of its job.
-func (c expressClient) bill(key string) {
+func (c expressClient) bill(number int) {
 	c.t.Helper()
 	var id []string
 	kit.Until(c.t, "an accepted order", func() bool {
-		id = regexp.MustCompile(`^202 {"id":"(.+)"}`).FindStringSubmatch(c.ask("POST", "/orders", `{"cents":1990}`, key))
+		id = regexp.MustCompile(`^202 {"id":"(.+)"}`).FindStringSubmatch(c.order(number))
 		return id != nil
 	})
 	c.await("/orders/"+id[1], `^200 {"state":"done"}`)
@@ -63,20 +66,20 @@ func TestExpressExample(t *testing.T) {
 	app := suite.Start(t, cmd)
 	app.Until("it listens", func() bool { return strings.Contains(app.Log.String(), "listening") })
 	c.await("/ready", `^200 `)
-	c.bill("first")
-	kit.Equal(t, "a wrong order", c.ask("POST", "/orders", `{"cents":"1990"}`, "")[:3], "400")
+	c.bill(1)
+	kit.Equal(t, "a wrong order", c.ask("POST", "/orders", `{"number":1,"cents":"1990"}`)[:3], "400")
 	c.await("/orders/seven", `^404 `)
 	c.await("/orders/1-1", `^404 `)
 
 	freezeServer(t, server)
-	kit.Equal(t, "a frozen server", c.ask("POST", "/orders", `{"cents":1990}`, "second"), `503 {"mayExist":true}`)
+	kit.Equal(t, "a frozen server", c.order(2), `503 {"mayExist":true}`)
 	c.await("/ready", `^503 {"alive":true,.*"waiting for the server"`)
 	kit.Equal(t, "the signal", server.Cmd.Process.Signal(syscall.SIGCONT), nil)
-	c.bill("second")
+	c.bill(2)
 
 	server.StopCleanly()
 	c.await("/ready", `^503 `)
-	kit.Equal(t, "a stopped server", c.ask("POST", "/orders", `{"cents":1990}`, ""), `503 {"mayExist":false}`)
+	kit.Equal(t, "a stopped server", c.order(3), `503 {"mayExist":false}`)
 	c.await("/orders/1-1", `^503 `)
 	server.Start()
 	c.await("/ready", `^200 `)

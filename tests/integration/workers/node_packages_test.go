@@ -49,7 +49,7 @@ func newNodeProject(t *testing.T, program, ioredisModules string, server *kit.Pr
 	kit.RunTool(t, "", "cp", "../../../clients/node/package.json", filepath.Join(modules, "streamd"))
 	kit.RunTool(t, "", "cp", program, p.dir)
 	packages := []string{ioredisModules + "/ioredis", kit.NewNodeModules + "/@types"}
-	for _, name := range []string{"@opentelemetry", "express", "ioredis-mock", "valibot", "zod"} {
+	for _, name := range []string{"@opentelemetry", "express", "ioredis-mock", "pino", "valibot", "zod"} {
 		packages = append(packages, nodeSuites+"/node_modules/"+name)
 	}
 	for _, path := range packages {
@@ -87,6 +87,13 @@ func TestNodeRefusesMock(t *testing.T) {
 	t.Parallel()
 	p := newNodeProject(t, nodeSuites+"/mock.js", kit.OldNodeModules, kit.StartTCP(t, kit.PlainBinary))
 	nodeSucceeds(t, p.command("node", "mock.js"))
+}
+
+func TestNodePino(t *testing.T) {
+	needNodeSuites(t)
+	t.Parallel()
+	p := newNodeProject(t, nodeSuites+"/logging.js", kit.NewNodeModules, kit.StartTCP(t, kit.PlainBinary))
+	nodeSucceeds(t, p.command("node", "logging.js"))
 }
 
 func TestNodeSchemas(t *testing.T) {
