@@ -47,7 +47,9 @@ func (q *Queue) Status(ctx context.Context, id, group string) (Status, error) {
 // entryID removes "@" and the name of this queue from the id of a Django task. The id of another
 // queue stays invalid, because this one may have an entry with the same id.
 func (q *Queue) entryID(id string) string {
-	if entry, name, _ := strings.Cut(id, "@"); name != "" && strings.HasSuffix(q.stream, name) {
+	entry, name, _ := strings.Cut(id, "@")
+	hashed := len(name) == 16 && strings.Trim(name, "0123456789abcdef") == "" // in place of a long name
+	if hashed || strings.HasSuffix(q.stream, name) {
 		return entry
 	}
 	return id

@@ -91,7 +91,8 @@ export class Queue<T = unknown> {
   /** Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did. */
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
     checkNames(options, ["timeout"]);
-    return (await this.#call("write", options).send("EVAL", CANCEL_SCRIPT, 1, this.stream, entryID(id))) === 1;
+    const entry = entryID(id, this.stream);
+    return (await this.#call("write", options).send("EVAL", CANCEL_SCRIPT, 1, this.stream, entry)) === 1;
   }
 
   /** Makes or replaces a schedule, and returns the time of its next message. */
@@ -111,7 +112,7 @@ export class Queue<T = unknown> {
     checkNames(options, ["timeout"]);
     nonempty("group", group);
     try {
-      const rows = await this.#call("read", options).send("XTRACE", this.stream, entryID(id));
+      const rows = await this.#call("read", options).send("XTRACE", this.stream, entryID(id, this.stream));
       return statusOf(rows as TraceRow[], group);
     } catch (error) {
       const isUnknown = code(error) === "ERR" && /no such key|Invalid stream ID/.test((error as Error).message);
@@ -169,9 +170,11 @@ export class Queue<T = unknown> {
   }
 }
 
-/** The id of a Django task may have the form `<entry id>@<queue>`. */
-function entryID(id: string): string {
-  return nonempty("id", id).split("@", 1)[0];
+/** Drops the queue's name, or its hash, from the id of a Django task. The id of another queue stays invalid. */
+function entryID(id: string, stream: string): string {
+  const [entry] = nonempty("id", id).split("@", 1);
+  const name = id.slice(entry.length + 1);
+  return stream.endsWith(name) || /^[0-9a-f]{16}$/.test(name) ? entry : id;
 }
 
 const links = new WeakMap<Client, Link>();

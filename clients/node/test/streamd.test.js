@@ -61,9 +61,10 @@ scene("cancel", async (queue) => {
 });
 
 scene("the ids of Django", async (queue) => {
-  const id = `${await queue.add({ n: 1 }, { delay: 3600e3 })}@mail@eu`;
+  const entry = await queue.add({ n: 1 }, { delay: 3600e3 });
+  const id = `${entry}@${queue.stream}`;
   equal((await queue.status(id, "g")).state, "delayed");
-  equal((await queue.status("@mail", "g")).state, "unknown");
+  equal((await queue.status(`${entry}@mail`, "g")).state, "unknown");
   equal(await queue.cancel(id), true);
 });
 

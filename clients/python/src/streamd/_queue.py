@@ -151,13 +151,13 @@ class Queue:
 
     def cancel(self, id: str, *, timeout: Duration | None = None) -> bool:
         """Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did."""
-        return bool(self._call(timeout, "EVAL", CANCEL_SCRIPT, 1, self.stream, entry_id(id)))
+        return bool(self._call(timeout, "EVAL", CANCEL_SCRIPT, 1, self.stream, entry_id(id, self.stream)))
 
     def status(self, id: str, group: str, *, timeout: Duration | None = None) -> Status:
         """Returns the state of a message in a consumer group."""
         nonempty("group", group)
         try:
-            return status_of(self._call(timeout, "XTRACE", self.stream, entry_id(id)), group)
+            return status_of(self._call(timeout, "XTRACE", self.stream, entry_id(id, self.stream)), group)
         except redis.ResponseError as error:
             if str(error).startswith(("no such key", "Invalid stream ID")):
                 return Status("unknown")

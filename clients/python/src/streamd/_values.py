@@ -49,9 +49,10 @@ def nonempty(name: str, value: str) -> str:
     return value
 
 
-def entry_id(id: str) -> str:
-    """Drops the queue's name from the id of a Django task."""
-    return nonempty("id", id).partition("@")[0]
+def entry_id(id: str, stream: str) -> str:
+    """Drops the queue's name, or its hash, from the id of a Django task. The id of another queue stays invalid."""
+    entry, _, name = nonempty("id", id).partition("@")
+    return entry if stream.endswith(name) or re.fullmatch("[0-9a-f]{16}", name) else id
 
 
 def entry_words(fields: Fields) -> list[bytes]:

@@ -91,6 +91,7 @@ class Backend(unittest.TestCase):
             ids = [tasks.divide.using(queue_name=name).enqueue(1, 1).id for name in names]
             self.assertEqual(ids[:2], ["9000000000000-1", "9000000000000-1@mail@eu"])
             self.assertEqual(len({id for id in ids if len(id) < 64}), 4)
+            self.assertRaises(redis.ResponseError, Queue(client, "{tasks}:default").cancel, ids[1])
             self.assertTrue(Queue(client, "{tasks}:" + names[3]).cancel(ids[3]))
             call_command("streamd_work", "--until-empty")
             self.assertEqual(started, ids[:3])
