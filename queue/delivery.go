@@ -18,6 +18,7 @@ type delivery struct {
 	words       []any           // the names and values of the fields
 	ctx         context.Context // the handler's context
 	untimed     context.Context // its parent, without the Timeout
+	timeout     time.Duration   // of ctx; 0: none
 	cancel      context.CancelCauseFunc
 	job         atomic.Pointer[limitedRun] // nil unless a job with limits runs
 

@@ -130,43 +130,5 @@ func (j Job[T]) Handle(handle func(ctx context.Context, m *Message, payload T) e
 	if handle == nil {
 		panic(fmt.Sprintf("queue: the handler of the job %q is nil", j.name))
 	}
-	return Route{j.name, j.limits.around(j.name, Typed(handle))}
-}
-
-// Route is a job with its handler, for a [Router]. [Job.Handle] makes one.
-type Route struct {
-	name    string
-	handler Handler
-}
-
-var errNoName = errors.New("the message has no field job")
-
-// Router returns a handler that passes each message to the route with its name. An unknown or
-// missing name fails the attempt, so that a newer worker can take the retry.
-//
-// Router panics without routes, and for two routes of one name.
-func Router(routes ...Route) Handler {
-	if len(routes) == 0 {
-		panic("queue: a router needs at least one route")
-	}
-	handlers := make(map[string]Handler, len(routes))
-	for _, route := range routes {
-		if route.name == "" {
-			panic("queue: a route has no name: define its job with NewJob, and call Handle")
-		}
-		if handlers[route.name] != nil {
-			panic(fmt.Sprintf("queue: the job %q has two routes", route.name))
-		}
-		handlers[route.name] = route.handler
-	}
-	return func(ctx context.Context, m *Message) error {
-		name := m.Name()
-		if handler := handlers[name]; handler != nil {
-			return handler(ctx, m)
-		}
-		if name == "" {
-			return errNoName
-		}
-		return fmt.Errorf("no handler for the job %q", name)
-	}
+	return Route{j.name, j.limits.around(j.name, Typed(handle)), copyOf(j.limits).timeout}
 }

@@ -49,7 +49,7 @@ type limitedRun struct {
 }
 
 // around returns a handler that puts the limits in force, and then calls handler. A worker cannot
-// do that itself, because it sees a router only as a function.
+// do that itself, because another function may hide the router.
 func (l *jobLimits) around(name string, handler Handler) Handler {
 	if l == nil {
 		return handler
@@ -63,7 +63,7 @@ func (l *jobLimits) around(name string, handler Handler) Handler {
 		d.source.warnOfJobAttempts(name, l.attempts)
 		run := d.ownRun()
 		run.jobLimits = l
-		if l.timeout > 0 {
+		if l.timeout > 0 && l.timeout != d.timeout {
 			deadline := time.Now().Add(l.timeout)
 			if !run.deadline.IsZero() && run.deadline.Before(deadline) {
 				ctx = d.withoutTimeout(ctx)

@@ -58,7 +58,23 @@ func TestJobHasAShorterTimeout(t *testing.T) {
 	r.want("failure and death", r.logged("deadline exceeded"), "2")
 }
 
-func TestJobOutlastsTheWorkersTimeout(t *testing.T) {
+func TestMiddlewareHasTheJobsTimeout(t *testing.T) {
+	r := newRig(t, redis.Options{})
+	export := queue.NewJob[string]("export").WithTimeout(24 * time.Hour)
+	r.addJob(export, "")
+	var deadline time.Time
+	note := func(next queue.Handler) queue.Handler {
+		return func(ctx context.Context, m *queue.Message) error {
+			deadline, _ = ctx.Deadline()
+			return next(ctx, m)
+		}
+	}
+	route := export.Handle(func(context.Context, *queue.Message, string) error { return nil })
+	r.workOff(queue.Router(route), queue.Timeout(time.Minute), queue.Use(note))
+	r.want("time left", time.Until(deadline).Round(time.Hour), "24h0m0s")
+}
+
+func TestJobOfAHiddenRouterOutlastsTheWorkersTimeout(t *testing.T) {
 	r := newRig(t, redis.Options{})
 	export := queue.NewJob[string]("export").WithTimeout(time.Hour).WithAttempts(1)
 	r.addJob(export, "")
@@ -69,13 +85,13 @@ func TestJobOutlastsTheWorkersTimeout(t *testing.T) {
 		}
 	}
 	causes := make(chan error, 2)
-	stop, ended := r.start(queue.Router(export.Handle(func(ctx context.Context, _ *queue.Message, _ string) error {
+	stop, ended := r.start(attach(queue.Router(export.Handle(func(ctx context.Context, _ *queue.Message, _ string) error {
 		<-ctx.Value(outerKey{}).(context.Context).Done()
 		causes <- context.Cause(ctx)
 		<-ctx.Done()
 		causes <- context.Cause(ctx)
 		return ctx.Err()
-	})), queue.Timeout(time.Millisecond), queue.Use(attach), queue.StopTimeout(0))
+	}))), queue.Timeout(time.Millisecond), queue.StopTimeout(0))
 	r.want("after the worker's timeout", <-causes, "<nil>")
 	stop()
 	r.want("after the stop", <-causes, queue.ErrStopped.Error())

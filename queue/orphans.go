@@ -60,15 +60,15 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 	return reply, err
 }
 
-// search looks for orphans right after a failure, and again after orphanWait or at a stop. It
-// returns only errors that are worth a retry.
+// search looks for orphans right after a failure, and again after orphanWait. It returns only
+// errors that are worth a retry.
 func (o *orphans) search(ctx context.Context, l *link) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.failedAt.IsZero() {
 		return nil
 	}
-	last := time.Since(o.failedAt) >= orphanWait || o.w.reading.Err() != nil
+	last := time.Since(o.failedAt) >= orphanWait
 	if o.searched && !last {
 		return nil
 	}
@@ -92,11 +92,12 @@ func (o *orphans) search(ctx context.Context, l *link) error {
 }
 
 // giveBack ends the worker's deliveries in one stream whose receipts are not known. A waiting retry
-// has no receipt, and servers up to 0.7.0 show none.
+// has no receipt, and IDLE leaves out those that are not due.
 func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[string]bool) error {
 	var found []*delivery
 	for start, more := "-", true; more; {
-		reply, err := l.once(ctx, "xpending", s.stream, s.group, start, "+", orphanPage, o.w.consumer, "WITHRECEIPTS")
+		reply, err := l.once(ctx, "xpending", s.stream, s.group, "IDLE", 1,
+			start, "+", orphanPage, o.w.consumer, "WITHRECEIPTS")
 		if err != nil {
 			return err
 		}

@@ -35,6 +35,9 @@ func (d *delivery) decide(err error) Outcome {
 // givenUp reports whether the worker has stopped or lost the delivery.
 func (d *delivery) givenUp() bool {
 	cause := context.Cause(d.run().ctx)
+	if errors.Is(cause, context.Canceled) { // the job has returned, but its middleware may run on
+		cause = context.Cause(d.untimed)
+	}
 	return errors.Is(cause, ErrStopped) || errors.Is(cause, ErrLost) || d.lost.Load()
 }
 

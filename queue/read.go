@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 )
@@ -108,8 +109,12 @@ func entriesOf(reply any, stream string) []any {
 func (w *worker) admit(values context.Context, d *delivery) {
 	d.ctx, d.cancel = context.WithCancelCause(values)
 	d.untimed = d.ctx
-	if w.timeout > 0 {
-		limited, stopTimer := context.WithTimeout(d.ctx, w.timeout)
+	d.timeout = w.timeout
+	if len(w.jobTimeouts) > 0 {
+		d.timeout = cmp.Or(w.jobTimeouts[d.fields()[jobField]], w.timeout)
+	}
+	if d.timeout > 0 {
+		limited, stopTimer := context.WithTimeout(d.ctx, d.timeout)
 		cancel := d.cancel
 		d.ctx, d.cancel = limited, func(cause error) { cancel(cause); stopTimer() }
 	}

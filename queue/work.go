@@ -22,7 +22,8 @@ type worker struct {
 	workOptions
 	group, consumer string
 	handler         Handler
-	sources         []*source // the most urgent first
+	jobTimeouts     map[string]time.Duration // by name, if the handler is a router
+	sources         []*source                // the most urgent first
 	slots           *slots
 	orphans         orphans
 	finished        outbox
@@ -67,13 +68,14 @@ func (q *Queue) work(ctx context.Context, group string, handler Handler, o workO
 	if err := o.check(handler); err != nil {
 		return err
 	}
+	timeouts := timeoutsOf(handler)
 	handler, err := wrap(handler, o.middleware)
 	if err != nil {
 		return err
 	}
 	host, _ := os.Hostname() // the name is unique without it
 	w := &worker{
-		Queue: q, workOptions: o, group: group, handler: handler,
+		Queue: q, workOptions: o, group: group, handler: handler, jobTimeouts: timeouts,
 		consumer: fmt.Sprintf("%s-%d-%.6s", host, os.Getpid(), rand.Text()),
 		finished: outbox{filled: make(chan struct{}, 1)},
 		started:  time.Now(),
@@ -120,7 +122,6 @@ func (w *worker) run(ctx context.Context) error {
 		// This lets the next consumer of SINGLE take over at once. A failure loses nothing.
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_ = l.retry(leaving, func() error { return w.orphans.search(leaving, l) })
 		for _, s := range w.sources {
 			_, _ = l.do(leaving, "xgroup", "delconsumer", s.stream, w.group, w.consumer)
 		}
