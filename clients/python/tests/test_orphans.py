@@ -87,10 +87,8 @@ class LostReply(Case):
     def test_at_a_stop(self) -> None:
         self.lose_reply(lambda: worker.stop())
         worker = self.queue.start("g", print)
-        with self.assertLogs("streamd") as logs:
-            self.queue.add({"n": 1})
-            worker.wait(PATIENCE)
-        self.assertIn("gave back messages whose reply was lost", "\n".join(logs.output))
+        self.queue.add({"n": 1})
+        worker.wait(PATIENCE)
         self.assertEqual(self.attempts(), [1])
 
     def test_without_permission(self) -> None:

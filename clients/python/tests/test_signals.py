@@ -12,7 +12,7 @@ from unittest import mock
 from test_jobs import until
 from test_streamd import PATIENCE, Case, client
 
-from streamd import AsyncQueue, Handler, Message, Worker
+from streamd import AsyncQueue, Handler, Message, Worker, WorkerError
 
 
 class Signals(Case):
@@ -52,6 +52,22 @@ class Signals(Case):
         for work in self.work, self.work_async:
             self.assertRegex(self.repeat(work, signal.SIGINT, PATIENCE), "^WARNING.* running=1 .*Ctrl-C again")
             self.assertEqual(self.attempts(), [1])
+
+    def test_sigint_ends_a_blocked_loop(self) -> None:
+        interrupted = []
+
+        async def block(m: Message) -> None:
+            try:
+                for _ in range(200):
+                    signal.raise_signal(signal.SIGINT)
+                    time.sleep(0.05)  # noqa: ASYNC251
+            except KeyboardInterrupt:
+                interrupted.append(m.id)
+
+        id = self.queue.add({"n": 1})
+        with mock.patch("streamd._worker._ECHO", 0), suppress(WorkerError):
+            self.work_async(block)
+        self.assertEqual(interrupted, [id])
 
     def test_an_early_sigint_changes_nothing(self) -> None:
         with mock.patch("streamd._worker._ECHO", 3600, create=True):

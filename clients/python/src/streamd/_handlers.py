@@ -54,7 +54,8 @@ async def awaited(value: object) -> object:
 def _own_sentry_scope() -> AbstractContextManager[object]:
     """Sentry changes its scope in place, so a copy of the context does not keep a job's user from the next job."""
     sentry = sys.modules.get("sentry_sdk")
-    return sentry.isolation_scope() if sentry and hasattr(sentry, "isolation_scope") else _NO_SCOPE
+    active = sentry and hasattr(sentry, "isolation_scope") and sentry.is_initialized() is True  # and not a mock
+    return sentry.isolation_scope() if sentry and active else _NO_SCOPE
 
 
 class Handlers:

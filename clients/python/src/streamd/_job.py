@@ -8,7 +8,7 @@ from ._async import AsyncQueue
 from ._handlers import check_handler
 from ._json import Validator, check_same, read, write
 from ._keys import KeyFunction, Keys
-from ._limits import limits_of
+from ._limits import Limits, limits_of
 from ._message import Message, payload
 from ._queue import AddOptions, Queue, ScheduleOptions
 from ._router import Route
@@ -38,6 +38,10 @@ class Job(Generic[T]):
     MAXDELIVER stays the ceiling.
     """
 
+    # A job that 0.7.0 has pickled lacks these, and a subclass may use the plain names.
+    __keys: Keys[Any] = Keys("", None, None, None)
+    __limits: Limits | None = None
+
     def __init__(
         self,
         name: str,
@@ -52,8 +56,8 @@ class Job(Generic[T]):
     ) -> None:
         self.name = nonempty("name", name)
         self._kind = kind
-        self._keys = Keys(name, idempotency_key, unique, debounce)
-        self._limits = limits_of(attempts, backoff, timeout)
+        self.__keys = Keys(name, idempotency_key, unique, debounce)
+        self.__limits = limits_of(attempts, backoff, timeout)
 
     def encode(self, value: T) -> dict[str, str]:
         """Returns the fields of a message. Refuses a value that a worker would not get back."""
@@ -72,7 +76,7 @@ class Job(Generic[T]):
     def handle(self, handler: Callable[[Message, T], object]) -> Route:
         """Returns the route to a function or `async def`, for a Router."""
         check_handler(handler, "m", "payload")
-        return Route(self.name, self._kind, handler, self._limits)
+        return Route(self.name, self._kind, handler, self.__limits)
 
     @overload
     def add(self, queue: Queue, value: T, **options: Unpack[AddOptions]) -> str: ...
@@ -80,7 +84,7 @@ class Job(Generic[T]):
     def add(self, queue: AsyncQueue, value: T, **options: Unpack[AddOptions]) -> Coroutine[Any, Any, str]: ...
     def add(self, queue: Queue | AsyncQueue, value: T, **options: Unpack[AddOptions]) -> object:
         """Adds a job as `Queue.add` does, and returns its id."""
-        return _checked(queue).add(self.encode(value), **self._keys.options(value, options))
+        return _checked(queue).add(self.encode(value), **self.__keys.options(value, options))
 
     @overload
     def add_many(self, queue: Queue, values: Iterable[T], **options: Unpack[AddManyOptions]) -> list[str]: ...
@@ -90,8 +94,8 @@ class Job(Generic[T]):
     ) -> Coroutine[Any, Any, list[str]]: ...
     def add_many(self, queue: Queue | AsyncQueue, values: Iterable[T], **options: Unpack[AddManyOptions]) -> object:
         """Adds jobs as `Queue.add_many` does, and returns their ids."""
-        if self._keys.declared:
-            keyed = ((self.encode(value), self._keys.options(value, {})) for value in values)
+        if self.__keys.declared:
+            keyed = ((self.encode(value), self.__keys.options(value, {})) for value in values)
             return _checked(queue)._add_many_keyed(keyed, **options)
         return _checked(queue).add_many(map(self.encode, values), **options)
 

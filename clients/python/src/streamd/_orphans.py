@@ -3,15 +3,13 @@
 import math
 import time
 from collections.abc import Iterator
-from contextlib import closing, suppress
 from logging import INFO, WARNING
 from typing import Any
 
-from redis import RedisError, ResponseError
+from redis import ResponseError
 
 from ._group import Group
-from ._link import Link, Retrier, code
-from ._server import Server
+from ._link import Retrier, code
 from ._state import State
 
 _PAGE = 1000
@@ -35,19 +33,13 @@ class Orphans:
             self._search(server)
             self._due = self._due[1:]
 
-    def search_at_stop(self, server: Server) -> None:
-        """Tries once. After a failure, the orphans come back when their VISIBILITY is over."""
-        if self._due:
-            with closing(Link(server)) as link, suppress(RedisError):
-                self._search(Retrier(link, lambda: True, deadline=time.monotonic() + 1))
-
     def _search(self, server: Retrier) -> None:
         try:
             for group in self._state.groups.values():
                 if count := self._give_back(server, group):
                     group.log(INFO, "gave back messages whose reply was lost", count=count)
         except ResponseError as error:
-            if code(error) != "NOPERM":
+            if code(error) not in ("NOPERM", "ERR"):  # servers up to 0.7.0 answer ERR
                 raise
             self._due = []
             self._state.log(WARNING, "cannot look for messages whose reply was lost", error=error)
@@ -56,8 +48,8 @@ class Orphans:
         known = {(delivery.id, delivery.receipt) for delivery in self._state.unsettled() if delivery.group is group}
         count = 0
         for rows in self._pages(server, group):
-            # A waiting retry has no receipt, and servers up to 0.7.0 send none at all.
-            running = [(row[0], row[4]) for row in rows if len(row) > 4 and row[4]]
+            # A waiting retry has no receipt.
+            running = [(row[0], row[4]) for row in rows if row[4]]
             if orphans := [pair for pair in running if pair not in known]:
                 words = [word for pair in orphans for word in pair]
                 replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
@@ -65,9 +57,10 @@ class Orphans:
         return count
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
+        head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due
         start = "-"
         while True:
-            rows = server.call("XPENDING", *group.where, start, "+", _PAGE, self._state.consumer, "WITHRECEIPTS")
+            rows = server.call(*head, start, "+", _PAGE, self._state.consumer, "WITHRECEIPTS")
             yield rows
             if len(rows) < _PAGE:
                 return

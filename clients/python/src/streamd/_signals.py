@@ -62,7 +62,7 @@ def _on_signal(number: int, frame: FrameType | None) -> None:
     repeated = False
     for worker in _workers:
         if number == signal.SIGINT:
-            repeated |= not worker._interrupt()
+            repeated |= worker._interrupt()
         worker.stop()
     previous = _previous.get(number)
     if repeated and _is_of_asyncio_run(previous):  # it would end the loop before the jobs are given back

@@ -46,7 +46,7 @@ class Worker:
             settings.probe._attach(self._state.health)
         self._orphans = Orphans(self._state)
         self._interrupted_at: float | None = None  # the first SIGINT
-        self._hurried = False  # a second SIGINT has ended stop_timeout
+        self._hurried_at = math.inf  # when a second SIGINT ended stop_timeout
         self._emptied = False
         self._stop_timed_out = False
         self._end: futures.Future[None] = futures.Future()
@@ -76,12 +76,14 @@ class Worker:
             end.cancel()
 
     def _interrupt(self) -> bool:
-        """Takes note of a SIGINT, and reports whether it is the first. A signal handler must not log."""
+        """Notes a SIGINT, and reports whether it is a repeat while jobs still have time to go back."""
+        now = time.monotonic()
         if self._interrupted_at is None:
-            self._interrupted_at = time.monotonic()
-            return True
-        self._hurried = time.monotonic() >= self._interrupted_at + _ECHO
-        return False
+            self._interrupted_at = now
+            return False
+        if now >= self._interrupted_at + _ECHO:
+            self._hurried_at = min(self._hurried_at, now)
+        return now < self._hurried_at + _GRACE and not self._state.ended.is_set()
 
     def _spawn(self, name: str, job: Callable[[Link], None]) -> threading.Thread:
         def run() -> None:
@@ -143,8 +145,6 @@ class Worker:
             self._watch(lambda: state.stopping, math.inf)
             self._log_stop()
             self._drain()
-            if not self._reader.is_alive():
-                self._orphans.search_at_stop(self._server)
             if self._settings.until_empty and not self._emptied:
                 raise InterruptedError("stopped before the group was empty")
             if state.joined and not state.error:
@@ -215,7 +215,7 @@ class Worker:
         def idle() -> bool:
             return not self._reader.is_alive() and not state.unsettled()
 
-        self._watch(lambda: idle() or self._hurried, self._settings.stop_timeout)
+        self._watch(lambda: idle() or self._hurried_at < math.inf, self._settings.stop_timeout)
         if idle():
             return
         self._stop_timed_out = True

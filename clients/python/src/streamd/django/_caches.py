@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
-from django.core.cache import caches
+from django.core.cache import BaseCache, caches
 
 
 class _Kept(threading.local):
@@ -39,5 +39,12 @@ def _new_clients() -> dict[str, Any]:
     clients = {}
     for alias in caches:
         with suppress(Exception):  # only a job that uses this cache gets its error
-            clients[alias] = caches.create_connection(alias)
+            client = caches.create_connection(alias)
+            if not _is_asynchronous(type(client)):
+                clients[alias] = client
     return clients
+
+
+def _is_asynchronous(backend: Any) -> bool:
+    """Such a backend may be bound to an event loop that ends with its job."""
+    return backend.aget is not BaseCache.aget or backend.aset is not BaseCache.aset
