@@ -31,9 +31,10 @@ export class Job<Input = unknown, Output = Input> {
   }
 
   /** Returns a copy of the job with these keys and limits. Those that the options leave out stay. */
-  with(options: JobOptions<Input>): Job<Input, Output> {
+  with(options: JobOptions<Input>): this {
     checkNames(options, ["idempotencyKey", "unique", "debounce", "attempts", "backoff", "timeout"]);
-    const copy = new Job(this.name, this.#schema);
+    const copy = Reflect.construct(Job, [this.name, this.#schema], this.constructor) as this; // it may be a subclass
+    Object.assign(copy, this);
     copy.#keys = checkKeys({ ...this.#keys, ...options });
     copy.#limits = checkLimits({ ...this.#limits, ...options });
     return copy;
@@ -91,7 +92,7 @@ export class Job<Input = unknown, Output = Input> {
     checkHandler(handler);
     const run: Handler = this.#schema
       ? async (m) => handler(m, await this.decode(m.fields))
-      : (m) => handler(m, (isStandIn(m) ? m.json() : payloadOf(m.fields)) as Output);
+      : (m) => handler(m, (typeof m.json === "function" ? m.json() : payloadOf(m.fields)) as Output);
     const limits = this.#limits;
     if (!limits) return new Route(this.name, run);
     return new Route(this.name, (m) => {
@@ -134,7 +135,8 @@ export function router(...routes: Route[]): Handler {
     handlers.set(route.name, route.handler);
   }
   return (m) => {
-    const name = isStandIn(m) ? m.name : (m.fields.job ?? "");
+    const overwritten = Object.hasOwn(m, "name") && !isStandIn(m);
+    const name = overwritten ? (m.fields.job ?? m.name) : m.name;
     const handler = handlers.get(name);
     if (handler) return handler(m);
     throw new Error(name ? `no handler for the job ${JSON.stringify(name)}` : "the message has no field job");

@@ -20,7 +20,7 @@ const PINO_HOOKS = Symbol.for("pino.hooks");
 interface Pino {
   [PINO_HOOKS]?: { logMethod?: unknown };
   child?: unknown;
-  error(error: Error, line: string): void;
+  error: (error: Error, line: string) => void;
 }
 
 export function writeLog(logger: Logger, level: keyof Logger, event: string, details: Details, error?: Error): void {
@@ -32,8 +32,9 @@ export function writeLog(logger: Logger, level: keyof Logger, event: string, det
 
 /** pino drops an error that follows the line, unless its user's hook logMethod arranges the arguments. */
 function takesErrorFirst(logger: object): logger is Pino {
-  const { [PINO_HOOKS]: hooks, child } = logger as Partial<Pino>;
-  return typeof child === "function" && typeof hooks === "object" && !hooks?.logMethod;
+  const { [PINO_HOOKS]: hooks, child, error } = logger as Partial<Pino>;
+  const replaced = error?.length === 2; // by a function of the line and the error
+  return typeof child === "function" && typeof hooks === "object" && !hooks?.logMethod && !replaced;
 }
 
 function quote(value: Details[string]): string {

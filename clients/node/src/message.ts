@@ -79,11 +79,24 @@ export function payloadOf(
 
 const ATTEMPT = Symbol("attempt");
 
+/** Hides a record from deep comparisons and deep freezes. */
+class Sealed {
+  readonly #attempt: Attempt;
+
+  constructor(attempt: Attempt) {
+    this.#attempt = attempt;
+  }
+
+  open(): Attempt {
+    return this.#attempt;
+  }
+}
+
 /** One delivery of an entry of a stream. T is the type of its JSON payload. */
 export class Message<T = unknown> {
   readonly fields: Record<string, string>;
-  /** @internal A symbol also works through a Proxy, and a function keeps a deep freeze out. */
-  declare readonly [ATTEMPT]: () => Attempt;
+  /** @internal A symbol also works through a Proxy. */
+  declare readonly [ATTEMPT]: Sealed;
   readonly #words: (string | Buffer)[];
 
   /** `words` has the names and values of the fields in turn. */
@@ -97,8 +110,7 @@ export class Message<T = unknown> {
   ) {
     this.#words = words;
     this.fields = pairs(words);
-    const record = new Attempt(attempt, lastAttempt);
-    this[ATTEMPT] = () => record;
+    this[ATTEMPT] = new Sealed(new Attempt(attempt, lastAttempt));
   }
 
   /** The name of the job, or "" if the message has none. */
@@ -148,7 +160,7 @@ export class Message<T = unknown> {
 }
 
 export function attemptOf(m: Message): Attempt {
-  return m[ATTEMPT]();
+  return m[ATTEMPT].open();
 }
 
 /** Puts a message under the limits of its job. */

@@ -1,12 +1,11 @@
 import type { Group } from "./group";
-import { type Link, Retrier } from "./link";
+import type { Retrier } from "./link";
 import type { State } from "./state";
 
 const PAGE = 1000;
 const RECHECK_MS = 1000; // by then a broken read is no longer blocked at the server
-const LAST_SEARCH_MS = 1000;
 
-/** A waiting retry has no receipt, and servers up to 0.7.0 send none. */
+/** A waiting retry has no receipt. */
 type Row = [id: Buffer, consumer: Buffer, idle: number, deliveries: number, receipt?: Buffer | null];
 
 /** Gives back, uncounted, the messages that the server delivered in a reply that was lost. */
@@ -33,7 +32,7 @@ export class Orphans {
       try {
         await this.#searchGroup(server, group);
       } catch (error) {
-        if (server.retryable(error)) return; // the worker stops, and the search stays due
+        if (server.retryable(error)) return; // the worker stops
         if (this.#warned) continue;
         this.#warned = true;
         group.log("warn", "cannot look for messages whose reply was lost", { error: error as Error });
@@ -43,20 +42,14 @@ export class Orphans {
     this.#recheckAt = Infinity;
   }
 
-  /** Tries a search once, if one is still owed. */
-  async searchAtStop(link: Link): Promise<void> {
-    if (this.#searchAt === Infinity) return;
-    const caller = { signal: AbortSignal.timeout(LAST_SEARCH_MS), wrote: () => {} };
-    await this.search(new Retrier(link, { giveUp: () => true, caller }));
-  }
-
   async #searchGroup(server: Retrier, group: Group): Promise<void> {
     const { consumer, unsettled } = this.state;
     const known = new Set([...unsettled].filter((d) => d.group === group).map((d) => `${d.id} ${d.receipt}`));
     const orphans: string[][] = [];
+    const head = ["XPENDING", ...group.where, "IDLE", 1] as const; // leaves out the retries that are not due
     let start = "-";
     while (start) {
-      const rows = (await server.call("XPENDING", ...group.where, start, "+", PAGE, consumer, "WITHRECEIPTS")) as Row[];
+      const rows = (await server.call(...head, start, "+", PAGE, consumer, "WITHRECEIPTS")) as Row[];
       const running = rows.flatMap(([id, , , , receipt]) => (receipt ? [[String(id), String(receipt)]] : []));
       orphans.push(...running.filter((pair) => !known.has(pair.join(" "))));
       start = rows.length === PAGE ? `(${String(rows[PAGE - 1][0])}` : "";

@@ -21,7 +21,7 @@ function copyContext(): AsyncResource {
 export class Reader {
   active = true;
   emptied = false;
-  readonly orphans: Orphans;
+  readonly #orphans: Orphans;
   readonly #origin = copyContext(); // the context in which the worker was started
   readonly #server: Retrier;
   readonly #reads: Retrier;
@@ -36,16 +36,16 @@ export class Reader {
   ) {
     checkHandler(handler);
     this.#handler = aroundHandler(state.settings.middleware, handler);
-    this.orphans = new Orphans(state);
+    this.#orphans = new Orphans(state);
     const rules = { giveUp: () => state.stopping, observe: state.observe, waitsForMemory: true };
     this.#server = new Retrier(link, rules);
     this.#reads = new Retrier(link, {
       ...rules,
       observe: (error, failures) => {
-        if (error) this.orphans.readFailed();
+        if (error) this.#orphans.readFailed();
         state.observe(error, failures);
       },
-      beforeRetry: () => this.orphans.search(this.#server),
+      beforeRetry: () => this.#orphans.search(this.#server),
     });
   }
 
@@ -70,7 +70,7 @@ export class Reader {
     const [groups, count] = await state.awaitRoom();
     if (!count) return;
     for (const group of state.groups) await group.maintain(this.#server);
-    if (this.orphans.due) return this.orphans.search(this.#server);
+    if (this.#orphans.due) return this.#orphans.search(this.#server);
     const batch = await this.#read(groups, count);
     for (const delivery of batch) state.admit(delivery);
     await this.#start(batch);

@@ -45,7 +45,6 @@ export class Worker {
       void this.#reader.run();
       await this.#watch(() => state.stopping, Infinity);
       await this.#drain();
-      await this.#reader.orphans.searchAtStop(this.#links.settle);
       if (state.settings.untilEmpty && !this.#reader.emptied) throw new Error("stopped before the group was empty");
       if (state.joined && !state.error) await this.#leave();
     } catch (error) {

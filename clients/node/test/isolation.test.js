@@ -33,7 +33,7 @@ for (const property of PROPERTIES) {
   });
 }
 
-scene("isolation: the router reads only the fields", async (queue) => {
+scene("isolation: the router ignores overwritten properties", async (queue) => {
   await queue.add({ job: "former", data: "7" });
   const seen = [];
   const rename = (m, next) => {
@@ -66,4 +66,22 @@ scene("isolation: enterWith", async (queue) => {
     deepEqual(seen, Array(5).fill("start"));
     deepEqual(logged, ids);
   }
+});
+
+scene("isolation: overridden methods still count", async (queue) => {
+  class Sealed extends Job {
+    async encode(payload) {
+      return { ...(await super.encode(payload)), data: "sealed" };
+    }
+  }
+  const job = new Sealed("bill").with({ attempts: 1 });
+  await job.add(queue, 7);
+  const seen = [];
+  const open = (m, next) => {
+    m.json = () => `un${m.fields.data}`;
+    return next();
+  };
+  await drain(queue, router(job.handle((_, payload) => seen.push(payload))), { middleware: [open] });
+  deepEqual(seen, ["unsealed"]);
+  deepEqual(new streamd.Message("s", "1-0", []), new streamd.Message("s", "1-0", []));
 });

@@ -55,16 +55,15 @@ scene("orphans: a second search, which spares running jobs and retries", async (
   equal((await queue.status(retry, "g")).state, "retrying");
 });
 
-scene("orphans: a stop looks for them", async (queue) => {
-  const { far, lines, logger } = await lossy(queue.stream, () => void worker.stop());
+scene("orphans: a stop gives them back", async (queue) => {
+  const { far, logger } = await lossy(queue.stream, () => void worker.stop());
   await queue.add({ kind: "orphan" });
   const worker = far.start("g", nothing, { attempts: 1, logger });
   await worker.done;
-  match(lines.join("\n"), /^gave back .* count=1$/m);
   deepEqual(await attempts(queue), [1]);
 });
 
-const REPLIES = { "no permission": "-NOPERM no\r\n", "an old server": "*1\r\n*4\r\n+1-0\r\n+c\r\n:0\r\n:1\r\n" };
+const REPLIES = { "no permission": "-NOPERM no\r\n", "an old server": "-ERR syntax error\r\n" };
 for (const [name, reply] of Object.entries(REPLIES)) {
   scene(`orphans: ${name}`, async (queue) => {
     const { far, proxy, lines, logger } = await lossy(queue.stream);
@@ -72,7 +71,7 @@ for (const [name, reply] of Object.entries(REPLIES)) {
     await queue.addMany([{ kind: "orphan" }, { kind: "next" }]);
     const worker = far.start("g", () => void worker.stop(), { logger });
     await worker.done;
-    equal(lines.filter((line) => /^cannot look for .* error="NOPERM/.test(line)).length, Number(reply[0] === "-"));
+    equal(lines.filter((line) => line.startsWith("cannot look for")).length, 1);
     ok(!proxy.received.includes("SILENT"));
   });
 }
