@@ -201,7 +201,7 @@ func TestTLSPortThatOtherNodesCannotReach(t *testing.T) {
 	t.Run("a proxy hangs up", func(t *testing.T) {
 		port := kit.FreePort(t)
 		proxy := kit.Must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:"+port))
-		defer proxy.Close()
+		t.Cleanup(func() { _ = proxy.Close() })
 		go func() {
 			for conn, err := proxy.Accept(); err == nil; conn, err = proxy.Accept() {
 				_ = conn.Close()
