@@ -136,7 +136,7 @@ export function router(...routes: Route[]): Handler {
   }
   return (m) => {
     const overwritten = Object.hasOwn(m, "name") && !isStandIn(m);
-    const name = overwritten ? (m.fields.job ?? m.name) : m.name;
+    const name = overwritten ? (m.fields?.job ?? m.name) : m.name;
     const handler = handlers.get(name);
     if (handler) return handler(m);
     throw new Error(name ? `no handler for the job ${JSON.stringify(name)}` : "the message has no field job");
