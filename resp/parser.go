@@ -139,7 +139,10 @@ func ordinary(args [][]byte, buf []byte, lim *Limits) (_ [][]byte, consumed int)
 	if len(buf) < shortLine || buf[0] != '*' || lim.Unauthenticated || lim.MaxBulk > 0 && lim.MaxBulk < 10000 {
 		return nil, 0
 	}
-	count, pos := short((*[shortLine]byte)(buf))
+	count, pos := int(buf[1]-'0'), len("*1\r\n")
+	if buf[2] != '\r' || count < 1 || count > 9 { // most counts have one digit
+		count, pos = short((*[shortLine]byte)(buf))
+	}
 	if pos == 0 || count > 99 || lim.MaxArgs > 0 && count > lim.MaxArgs {
 		return nil, 0
 	}

@@ -28,7 +28,7 @@ func (s *Stream) Shrink() {
 }
 
 func (s *Stream) spareBytes() (bytes int64) {
-	for _, b := range s.spare {
+	for _, b := range &s.spare {
 		if b != nil {
 			bytes += b.memory()
 		}

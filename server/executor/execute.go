@@ -40,7 +40,9 @@ func (ex *Executor) Execute(s *session.Session, args [][]byte) Outcome {
 	c.cross, s.FollowerReads.Waiting = false, false
 	changes := c.shard.Changes()
 	out := ex.dispatch(c)
-	c.changes = c.changes || !ex.several() && c.shard.Changes() != changes
+	if c.shard.Changes() != changes && !ex.several() {
+		c.changes = true
+	}
 	if s.Task != 0 && out != Again {
 		ex.tasks.begun(s)
 	}

@@ -180,8 +180,10 @@ func (ex *Executor) admit(c *call) error {
 			return err
 		}
 	}
-	if err := ex.fits(s, spec, flags); err != nil {
-		return err
+	if s.Monitor || s.Subs.Count() > 0 {
+		if err := ex.fits(s, spec, flags); err != nil {
+			return err
+		}
 	}
 	if ex.loading && refusesLoading(spec, flags) {
 		return resp.ErrLoading
