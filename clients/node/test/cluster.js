@@ -11,7 +11,8 @@ const roles = {
   async users() {
     for (const username of ["producer", "worker"]) {
       const redisOptions = { username, password: `${username}s-password` };
-      const cluster = new Redis.Cluster(addresses, { redisOptions, lazyConnect: true, clusterRetryStrategy: null });
+      const oneTry = { clusterRetryStrategy: null, slotsRefreshTimeout: 60_000 };
+      const cluster = new Redis.Cluster(addresses, { redisOptions, lazyConnect: true, ...oneTry });
       await cluster.connect();
       if (username === "producer") await cluster.xadd("orders:users", "*", "n", 1);
       else await drain(new Queue(cluster, "orders:users"), () => console.log("handled"));
