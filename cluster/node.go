@@ -376,9 +376,10 @@ func (n *Node) openNet() (err error) {
 	n.net, err = peer.NewNet(peer.Options{
 		NodeID: n.identity.NodeID, ClusterID: n.identity.ClusterID, Listener: o.Listener, Dial: o.Dial, TLS: o.TLS, Vouch: n.vouch,
 		Resolve: n.resolve, Refuse: n.refuse, PeerDown: func(string) { kick(n.failover.kick) }, HealthCall: callStatus, Logger: o.Logger,
-		// Raft sends a heartbeat a tenth to a fifth of this timeout after the last was answered. So those of all groups find each other.
-		Limits:   peer.Limits{HeartbeatDelay: o.Timing.Election / 8, HandoverTimeout: o.Timing.Election},
+		// Raft's own pause between heartbeats is up to a fifth of this timeout.
+		Limits:   peer.Limits{HeartbeatDelay: o.Timing.Election / 5, HandoverTimeout: o.Timing.Election},
 		OpenFile: n.openFile,
+		Reported: n.watch.reported,
 	})
 	if err != nil {
 		return err

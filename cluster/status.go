@@ -11,6 +11,7 @@ import (
 
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
+	"github.com/streamd/streamd/internal/aligned"
 	"github.com/streamd/streamd/internal/journal"
 )
 
@@ -52,7 +53,7 @@ func (h heardHost) Lead(on bool) {
 
 // exchangeAll tells the other members how this node is, and asks how they are.
 func (n *Node) exchangeAll() {
-	tick := time.NewTicker(exchangeEvery)
+	tick := time.NewTimer(aligned.Next(exchangeEvery))
 	defer tick.Stop()
 	var known *metaState
 	var freshened time.Time
@@ -62,6 +63,7 @@ func (n *Node) exchangeAll() {
 		case <-n.exchange:
 			urgent = true
 		case <-tick.C:
+			tick.Reset(aligned.Next(exchangeEvery))
 		case <-n.ctx.Done():
 			return
 		}
@@ -173,7 +175,11 @@ func (n *Node) exchangeWith(id string, urgent bool) {
 		w.mu.Unlock()
 		return
 	}
-	if !urgent && now.Sub(p.heardAt) < exchangeEvery*3/4 && now.Sub(p.answeredAt) < askAnyhow {
+	recently := exchangeEvery * 3 / 4
+	if id < n.identity.NodeID {
+		recently = exchangeEvery * 3 / 2 // both tick at the same moment, so the lower id asks
+	}
+	if !urgent && now.Sub(p.heardAt) < recently && now.Sub(p.answeredAt) < askAnyhow {
 		w.mu.Unlock()
 		return // it has just asked, and told
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/facts"
+	"github.com/streamd/streamd/internal/aligned"
 )
 
 const (
@@ -110,7 +111,7 @@ func (m *monitor) vitals() vitals {
 func (m *monitor) run() {
 	n := m.node
 	dog := watchdog{node: n}
-	for n.pause(sampleEvery) {
+	for n.pause(aligned.Pause(sampleEvery)) {
 		if m.sample() && m.probingDisk.CompareAndSwap(false, true) {
 			n.running.Go(m.probeDisk)
 		}

@@ -226,6 +226,18 @@ func (w *watch) said(id string) nodeStatus {
 	return nodeStatus{}
 }
 
+// reported implements peer.Options.Reported.
+func (w *watch) reported(id string, group uint16) (term, commit uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if p := w.peers[id]; p != nil && time.Since(p.heardAt) < suspectAfter {
+		if g := p.status.of(group); g != nil {
+			return g.Term, g.Commit
+		}
+	}
+	return 0, 0
+}
+
 // answers reports whether a node has answered one of the last two questions.
 func (p *peerWatch) answers() bool { return time.Since(p.answeredAt) < askAnyhow+exchangeWithin }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/cluster/store"
+	"github.com/streamd/streamd/internal/aligned"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/admin"
 	"github.com/streamd/streamd/server/executor"
@@ -225,13 +226,14 @@ func (m *member) kick() {
 // watch is the goroutine that publishes views: at once when who serves what has changed, and how far everybody is once a second.
 func (m *member) watch() {
 	defer close(m.stopped)
-	again := time.NewTicker(time.Second)
+	again := time.NewTimer(aligned.Next(time.Second))
 	defer again.Stop()
 	for {
 		select {
 		case <-m.changed:
 			m.publish()
 		case <-again.C:
+			again.Reset(aligned.Next(time.Second))
 			m.publish()
 			m.report()
 		case <-m.stop:

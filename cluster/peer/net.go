@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/streamd/streamd/internal/aligned"
 )
 
 // Limits bound what other nodes and strangers can make this node hold, and how long it waits. Zero means the default.
@@ -33,7 +35,7 @@ type Limits struct {
 	PingAfter        time.Duration // of silence while something is unanswered
 	PingTimeout      time.Duration // then the connection is given up
 	IdlePing         time.Duration // of silence otherwise
-	HeartbeatDelay   time.Duration // that a heartbeat waits for others to leave with
+	HeartbeatDelay   time.Duration // between two batches of heartbeats
 	HandoverTimeout  time.Duration // of a request to take over; Raft takes no entries meanwhile
 }
 
@@ -91,6 +93,9 @@ type Options struct {
 	HealthCall RPCKind
 	// PeerDown is told of nodes whose process seems to have ended, perhaps more than once. It must not wait, and may be nil.
 	PeerDown func(id string)
+	// Reported returns the term and the commit index that a node has lately told of its replica of a
+	// group, or zeros. It must not wait. If it is nil, no request rests (rest.go).
+	Reported func(id string, group uint16) (term, commit uint64)
 	// OpenFile opens a file that a member fetches (FileConn), or returns ErrNoFile. It may be nil.
 	OpenFile func(name []byte) (io.ReadCloser, error)
 	Logger   *slog.Logger
@@ -111,7 +116,7 @@ type Net struct {
 	pending    sync.Pool      // *pendingCall
 	received   sync.Pool      // *peerRequest
 	traffic    traffic
-	heartbeats heartbeatBatch
+	heartbeats heartbeats
 	slots      chan struct{} // one for each handler that runs
 
 	reception  reception
@@ -151,7 +156,7 @@ func NewNet(o Options) (*Net, error) {
 	n.groups.Store(&map[uint16]*Transport{})
 	n.pending.New = func() any { return &pendingCall{done: make(chan error, 1)} }
 	n.received.New = func() any { return &peerRequest{answer: make(chan raft.RPCResponse, 1)} }
-	n.heartbeats.wait, n.traffic.health = n.limits.HeartbeatDelay, o.HealthCall
+	n.heartbeats.every, n.traffic.health = n.limits.HeartbeatDelay, o.HealthCall
 	n.running.Go(n.watch)
 	if o.TLS != nil {
 		n.running.Go(func() { n.lookAtFiles(o.TLS) })
@@ -253,13 +258,11 @@ var errNetClosed = fmt.Errorf("%w: this node is closing", ErrClosed)
 
 // watch ends what is out of time. It never waits for a connection.
 func (n *Net) watch() {
-	tick := time.NewTicker(sweepEvery)
-	defer tick.Stop()
 	for {
 		select {
 		case <-n.ctx.Done():
 			return
-		case now := <-tick.C:
+		case now := <-time.After(aligned.Next(sweepEvery)):
 			n.sweep(now)
 		}
 	}

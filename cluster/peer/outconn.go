@@ -30,7 +30,6 @@ type outConn struct {
 	calls map[uint32]*pendingCall // guarded by mu
 	next  uint32                  // guarded by mu
 	asked bool                    // a ping is under way; guarded by mu
-	soon  bool                    // it is in the net's heartbeatBatch; guarded by mu
 }
 
 // maxPendingCalls bounds the requests that wait for an answer on one connection.
@@ -46,19 +45,6 @@ func (c *outConn) start(kind RPCKind, group uint16, message any, p *pendingCall)
 	}
 	c.flush()
 	return id, nil
-}
-
-// startSoon is like start, but the request may wait: it is sent with the next one on the connection, or with the net's heartbeatBatch.
-func (c *outConn) startSoon(kind RPCKind, group uint16, message any, p *pendingCall) (uint32, error) {
-	c.mu.Lock()
-	id, err := c.register(kind, group, message, p)
-	begin := err == nil && !c.soon
-	c.soon = c.soon || begin
-	c.mu.Unlock()
-	if begin {
-		c.net.heartbeats.add(c)
-	}
-	return id, err
 }
 
 // register is start without a write. The caller holds mu.

@@ -29,6 +29,8 @@ type peerKit struct {
 	behind func(id string) *store.GroupLog                                       // nil: there is none
 	limit  Limits
 	refuse func(uint16, string, RPCKind) error
+
+	reported func(id string, group uint16) (term, commit uint64)
 }
 
 type peerNode struct {
@@ -57,6 +59,7 @@ func (k *peerKit) options(id string) Options {
 	}
 	return Options{
 		NodeID: id, ClusterID: "test", Listener: l, Dial: h.Dial, Limits: k.limit, Refuse: k.refuse, Vouch: sameName,
+		Reported: k.reported,
 		Resolve: func(id raft.ServerID) (string, bool) {
 			return peerAddress(string(id)), slices.Contains(k.ids, string(id))
 		},

@@ -28,6 +28,7 @@ type Transport struct {
 	copies    copies
 	notices   commitNotices
 	pauses    sparePauses
+	resting   restingRequests
 	log       Log                      // nil: see UseLog
 	follower  atomic.Pointer[Follower] // nil: see UseFollower
 
@@ -91,6 +92,7 @@ type Log interface {
 	// Sync returns once the entries up to an index are durable.
 	Sync(index uint64) error
 	// SyncLater lets the log store entries without waiting for their sync whenever allowed says so.
+	// The log calls allowed after each write of entries.
 	SyncLater(allowed func() bool)
 	// SnapshotEnd returns index and term of the entry that the newest snapshot ends with, zeros if there is no snapshot.
 	SnapshotEnd() (index, term uint64)
@@ -102,7 +104,10 @@ type Log interface {
 // Raft starts.
 func (t *Transport) UseLog(log Log) {
 	t.log = log
-	log.SyncLater(t.delaysAnswers)
+	log.SyncLater(func() bool {
+		t.resting.wake()
+		return t.delaysAnswers()
+	})
 }
 
 // Bind tells which Raft this is the transport of, as soon as there is one. Until then this node answers no other node that has to prove its
@@ -301,6 +306,10 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		args.Entries = entries
 	}
 	if !heartbeat(args) {
+		if t.resting.hold(t, id, args) {
+			*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
+			return nil
+		}
 		if err := t.waitForPeer(t.net.ctx, id, target, class, args.Term); err != nil {
 			return fmt.Errorf("%s: %w", id, err)
 		}
@@ -378,12 +387,13 @@ func (t *Transport) ask(id raft.ServerID, target raft.ServerAddress, class connC
 	if kind == RPCTimeoutNow {
 		p.within = n.limits.HandoverTimeout
 	}
-	send := c.start
+	var request uint32
 	a, appends := args.(*raft.AppendEntriesRequest)
 	if appends && heartbeat(a) {
-		send = c.startSoon
+		request, err = n.heartbeats.start(t, c, a, p)
+	} else {
+		request, err = c.start(kind, t.group, args, p)
 	}
-	request, err := send(kind, t.group, args, p)
 	if err == nil {
 		if appends {
 			_ = t.syncSent(a) // while the follower syncs; AppendEntries gets the error again

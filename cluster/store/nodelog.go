@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/internal/aligned"
 )
 
 // markInterval is how often the log is asked to note what is synced.
@@ -69,14 +70,12 @@ func OpenNodeLog(o aof.Options, fatal func(error)) (*NodeLog, aof.Report, error)
 // run notes what is synced. It first syncs the entries that a leader could not send to anybody.
 func (s *NodeLog) run() {
 	defer close(s.done)
-	ticker := time.NewTicker(markInterval)
-	defer ticker.Stop()
 	for {
 		var err error
 		select {
 		case <-s.stop:
 			return
-		case <-ticker.C:
+		case <-time.After(aligned.Next(markInterval)):
 			if err = s.log.Sync(s.log.Written()); err == nil {
 				err = s.log.Mark()
 			}

@@ -39,6 +39,8 @@ internal/journal < internal/journal/journaltest
 internal/journal/journaltest < aof
 aof, stream < aof/bundles
 aof/bundles < aof/exports
+NONE < internal/aligned
+internal/aligned < cluster/store, cluster/peer
 aof < cluster/store, server/backup/objects
 server/backup/objects, internal/textfile < server/backup
 cluster/store < cluster/group
