@@ -6,10 +6,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A follower's Raft answers no heartbeat while it syncs entries. If the syncs of a majority take
-// longer than the lease, the leader would step down, and an election needs even more syncs. So the
-// transport answers these heartbeats, and Raft never sees them. Such an answer only prolongs the
-// lease: it confirms no entry, and no read relies on it.
+// Raft's answer to a heartbeat waits while the follower syncs entries. If the syncs of a majority
+// take longer than the lease, the leader would step down, and an election needs even more syncs. So
+// the transport answers these heartbeats. Such an answer only prolongs the lease: it confirms no
+// entry, and no read relies on it.
 
 // maxBusy is for how long heartbeats are answered behind one request. After that, the disk stalls.
 const maxBusy = 5 * time.Second
@@ -37,6 +37,9 @@ func (t *Transport) answerBusy(m *raft.AppendEntriesRequest) *raft.AppendEntries
 	}
 	if time.Since(t.busy.since) >= maxBusy {
 		return nil
+	}
+	if t.syncing.request != nil && len(t.consume) == 0 { // Raft runs, and would miss its leader
+		t.consume <- raft.RPC{Command: new(*m), RespChan: make(chan raft.RPCResponse, 1)}
 	}
 	return &raft.AppendEntriesResponse{RPCHeader: t.header(), Term: m.Term, LastLog: r.LastIndex(), Success: true}
 }

@@ -22,7 +22,8 @@
 // other nodes have on their disks, for WAIT. commitnotice.go, waitforpeer.go, aftersnapshot.go,
 // busyfollower.go and heldanswers.go fill gaps in how Raft v1.8.0 communicates between nodes; each
 // file says why it is needed. spare.go batches the entries for followers that a commit does not
-// need, and batch.go for those that are far away.
+// need, and batch.go for those that are far away. heartbeatbatch.go and rest.go let an idle node
+// sleep.
 //
 // # Goroutines
 //
@@ -35,10 +36,9 @@
 //	Net.Serve, Net.watch          accept connections; enforce timeouts
 //	Net.lookAtFiles               with TLS: checks that the certificate's files can still be read
 //	outConn.read, Net.accepted    one for each connection: read answers; read requests
-//	Transport.answer              one for each group: sends what Raft answers
+//	Transport.answer              one for each group: syncs (followersync.go), sends Raft's answers
 //	Transport.tellCommitted       one for a follower that must be told the commit index
 //	Transport.throttle's          one for an answer that waits for an overloaded follower
-//	heartbeatBatch.leave's        one for each connection, short-lived: writes the batch
 //
 // There is also one goroutine for each attempt to connect and for each call that is handled, and
 // there are two for each snapshot that is sent. All end at Net.Close, which waits for them.
@@ -47,5 +47,5 @@
 //
 // A goroutine takes the locks in this order: link.mu or Transport.mu, Net.mu, wireConn.mu. A
 // goroutine that holds any other lock of the package, including readBarrier.mu, takes no further
-// lock.
+// lock of the package.
 package peer

@@ -4,9 +4,12 @@ import "github.com/hashicorp/raft"
 
 // delaysAnswers reports whether an entry that this node stores now needs the answer of a follower
 // to be committed. Such an answer is passed to Raft only after the entry is synced here too: see
-// GroupLog.SyncLater.
+// GroupLog.SyncLater. On a follower, it is this node's own answer that waits.
 func (t *Transport) delaysAnswers() bool {
 	r := t.bound.Load()
+	if r != nil && r.State() == raft.Follower {
+		return t.syncing.allowed.Load()
+	}
 	if r == nil || r.State() != raft.Leader {
 		return false
 	}
@@ -28,7 +31,7 @@ func (t *Transport) syncSent(args *raft.AppendEntriesRequest) error {
 }
 
 // syncBefore syncs the entries that Raft is about to confirm to a leader. This node may have stored
-// them while it led itself, without syncing them.
+// them without a sync: see followerSync, or while it led itself.
 func (t *Transport) syncBefore(q *peerRequest, a raft.RPCResponse) raft.RPCResponse {
 	m, ok := q.command.(*raft.AppendEntriesRequest)
 	if !ok || a.Error != nil || t.log == nil {

@@ -43,6 +43,7 @@ type Transport struct {
 	waiting int // requests taken and not answered
 	bytes   int // their size
 	busy    busyFollower
+	syncing followerSync
 }
 
 var (
@@ -55,7 +56,8 @@ var (
 func (n *Net) NewTransport(id uint16) *Transport {
 	t := &Transport{
 		net: n, group: id, self: []byte(n.options.NodeID), closed: make(chan struct{}),
-		consume: make(chan raft.RPC, n.limits.GroupRequests), order: make(chan *peerRequest, n.limits.GroupRequests),
+		consume: make(chan raft.RPC, n.limits.GroupRequests+1), // one more for answerBusy
+		order:   make(chan *peerRequest, n.limits.GroupRequests),
 	}
 	t.barrier.transport = t
 	n.mu.Lock()
@@ -160,6 +162,7 @@ func (t *Transport) take(q *peerRequest, data io.Reader) error {
 		return fmt.Errorf("group %d: requests of %d bytes are waiting already", t.group, t.bytes)
 	}
 	t.admitCandidate(q.command)
+	t.syncing.admit(&q.append, t.waiting == 0)
 	t.waiting++
 	t.bytes += q.size
 	if len(q.append.Entries) > 0 {
@@ -239,6 +242,7 @@ func (t *Transport) answered(q *peerRequest, a raft.RPCResponse) {
 	t.mu.Lock()
 	t.waiting--
 	t.bytes -= q.size
+	t.syncing.answered(&q.append)
 	if len(q.append.Entries) > 0 {
 		t.busy = busyFollower{}
 	}

@@ -28,7 +28,8 @@ type lateWrite struct{ last, position uint64 }
 
 // SyncLater lets StoreLogs return before the entries are synced, whenever allowed returns true. It
 // must be called before Raft starts. From then on, Raft may get the answer of a follower only after
-// Sync has returned for the entries that the answer is about.
+// Sync has returned for the entries that the answer is about. The same goes for the answers that
+// this node gives as a follower. StoreLogs calls allowed after each write.
 func (g *GroupLog) SyncLater(allowed func() bool) { g.late.allowed = allowed }
 
 // leavesSync reports whether StoreLogs may return without syncing the write that ends at position.

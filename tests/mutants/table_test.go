@@ -133,6 +133,22 @@ func raftRules() []mutant {
 			edits: []edit{{"cluster/peer/heldanswers.go", "a.Error = t.log.Sync(m.PrevLogEntry + uint64(len(m.Entries)))", "_ = m"}},
 		},
 		{
+			name: "a follower answers before its sync", pkg: "cluster/peer", test: "TestFollowersSyncBeforeTheyAnswer",
+			edits: []edit{{"cluster/peer/transport.go", "t.answered(q, t.syncBefore(q, a))", "t.answered(q, a)"}},
+		},
+		{
+			name: "a follower misses its leader while it syncs", pkg: "cluster/peer", test: "TestFollowersSyncBeforeTheyAnswer",
+			edits: []edit{{"cluster/peer/busyfollower.go", "len(t.consume) == 0", "false"}},
+		},
+		{
+			name: "a follower applies what it has not synced", pkg: "cluster/peer", test: "TestFollowerAppliesNothingUnsynced",
+			edits: []edit{{"cluster/peer/followersync.go", "min(m.LeaderCommitIndex, s.request.PrevLogEntry)", "m.LeaderCommitIndex + 0"}},
+		},
+		{
+			name: "a follower never learns the commit index", pkg: "cluster/peer", test: "TestCommitIsRepeatedUntilAFollowerKnowsIt",
+			edits: []edit{{"cluster/peer/rest.go", "commit == args.PrevLogEntry", "commit <= args.PrevLogEntry"}},
+		},
+		{
 			name: "a vote in two writes", pkg: "cluster/store", test: "TestCrashBetweenTheWritesOfAVote",
 			edits: []edit{{"cluster/store/vote.go", "s.held = value\n\t\treturn nil", "s.held = value\n\t\tnext := s.disk\n\t\tnext.voteTerm = value\n\t\treturn s.save(next)"}},
 		},
