@@ -22,6 +22,16 @@ func (t *Transport) delaysAnswers() bool {
 	return voters > 1
 }
 
+// sendsFirst reports whether no other follower was just sent the same last entry. One goroutine
+// syncs it while the followers do. Another would wait for that sync, only to wait for its answer.
+func (t *Transport) sendsFirst(args *raft.AppendEntriesRequest) bool {
+	if len(args.Entries) == 0 {
+		return false
+	}
+	last := args.Entries[len(args.Entries)-1].Index
+	return t.lastSent.Swap(last) != last
+}
+
 // syncSent syncs the entries of a request in this node's own log.
 func (t *Transport) syncSent(args *raft.AppendEntriesRequest) error {
 	if len(args.Entries) == 0 || t.log == nil {

@@ -25,6 +25,7 @@ type Transport struct {
 	barrier   readBarrier
 	bound     atomic.Pointer[raft.Raft] // see Bind
 	handovers atomic.Uint64             // see Handover
+	lastSent  atomic.Uint64             // see sendsFirst
 	copies    copies
 	notices   commitNotices
 	pauses    sparePauses
@@ -399,7 +400,7 @@ func (t *Transport) ask(id raft.ServerID, target raft.ServerAddress, class connC
 		request, err = c.start(kind, t.group, args, p)
 	}
 	if err == nil {
-		if appends {
+		if appends && t.sendsFirst(a) {
 			_ = t.syncSent(a) // while the follower syncs; AppendEntries gets the error again
 		}
 		select {
