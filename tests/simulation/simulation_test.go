@@ -82,6 +82,8 @@ type load struct {
 	limits history.Limits
 	steady bool // no clock jumps
 	splits []facts.SlotRange
+
+	headStart time.Duration // of the clients with odd numbers; the faults wait twice as long
 }
 
 // allTypes is a load on streams, and on the other types as job libraries use them.
@@ -106,6 +108,9 @@ func simulate(t *testing.T, seed uint64, l load) {
 		k := work.Worker(i, c.Client(), c.Reader(i%3))
 		wait.Go(func() {
 			rnd := rand.New(rand.NewPCG(seed, uint64(i)))
+			if i%2 == 0 {
+				time.Sleep(l.headStart)
+			}
 			for ctx.Err() == nil {
 				k.Step(context.Background())
 				<-time.After(time.Duration(rnd.Int64N(int64(2 * *pauseFlag))))
@@ -119,6 +124,7 @@ func simulate(t *testing.T, seed uint64, l load) {
 			b.insistOnSplit(b.within(troubleTime()+time.Minute), r, uint16(l.shards+1+i))
 		}
 	})
+	time.Sleep(2 * l.headStart)
 	m := c.NewNemesis(seed)
 	m.Steady = l.steady
 	m.Run(troubleTime())

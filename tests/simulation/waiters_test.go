@@ -25,6 +25,7 @@ func waiting(seed uint64) load {
 	l.limits.Require, l.limits.InLine = history.WaitCheckers, inLine
 	l.limits.MaxWait = 6 * time.Second // an outcome in doubt is reported after five seconds
 	l.limits.IdleSlack = time.Millisecond
+	l.headStart = inLine + 100*time.Millisecond // those clients add nothing, so some wait long enough for Q5
 	return l
 }
 
