@@ -13,10 +13,23 @@ import (
 
 // restingRequests are the requests of one group that are held back.
 type restingRequests struct {
-	grown atomic.Pointer[chan struct{}] // closed when the log grows; nil if nobody waits
+	grown   atomic.Pointer[chan struct{}] // closed when the log grows; nil if nobody waits
+	resumes atomic.Pointer[time.Time]     // no request is held before that time
 }
 
-// wake is called after entries were added to the log.
+// suspend lets all requests pass for a while. A handover needs that, because Raft may wait for the
+// answer to one more request.
+func (r *restingRequests) suspend(d time.Duration) {
+	r.resumes.Store(new(time.Now().Add(d)))
+	r.wake()
+}
+
+func (r *restingRequests) suspended() bool {
+	resumes := r.resumes.Load()
+	return resumes != nil && time.Now().Before(*resumes)
+}
+
+// wake makes the held requests check again. It is called after entries were added to the log.
 func (r *restingRequests) wake() {
 	if grown := r.grown.Swap(nil); grown != nil {
 		close(*grown)
@@ -35,7 +48,7 @@ func (r *restingRequests) next() <-chan struct{} {
 // hold waits while a request is needless. It reports whether the request must be dropped, because
 // new entries would wait a round trip for its answer. Dropping it confirms no entry.
 func (r *restingRequests) hold(t *Transport, id raft.ServerID, args *raft.AppendEntriesRequest) (drop bool) {
-	for t.needless(id, args) {
+	for !r.suspended() && t.needless(id, args) {
 		grown := r.next()
 		// Raft counts an entry a moment after the log has it.
 		if t.bound.Load().LastIndex() > args.PrevLogEntry || t.log.GetLog(args.PrevLogEntry+1, new(raft.Log)) == nil {

@@ -88,6 +88,19 @@ func TestWriteAfterRestTakesOneRoundTrip(t *testing.T) {
 	})
 }
 
+// TestHandoverEndsTheRest: before it hands over, Raft may wait for a request without entries.
+func TestHandoverEndsTheRest(t *testing.T) {
+	withIdleGroup(t, func(t *testing.T, g idleGroup) {
+		time.Sleep(beatEvery / 2)
+		_, before, _ := g.lead.net.Messages()
+		g.lead.transport.Handover()
+		time.Sleep(time.Millisecond)
+		if _, after, _ := g.lead.net.Messages(); after-before != 2 {
+			t.Errorf("%d held requests were sent to two followers", after-before)
+		}
+	})
+}
+
 // slowLearner learns of the commit of one more entry with each request.
 type slowLearner struct{ commit atomic.Uint64 }
 

@@ -21,7 +21,10 @@ var errHandover = errors.New("not connected, and the leadership is being handed 
 // Handover makes the requests fail that wait for a connection now. It is to be called before a leadership is handed over, and while Raft still waits
 // for that: Raft asks its replication whether the follower has everything, and there is room for one such question. If the question of an earlier
 // handover were still there, Raft would wait, and take nothing from clients, until the follower is back.
-func (t *Transport) Handover() { t.handovers.Add(1) }
+func (t *Transport) Handover() {
+	t.handovers.Add(1)
+	t.resting.suspend(t.net.limits.HandoverTimeout)
+}
 
 // waitForPeer waits until there is a connection to a follower, for as long as this node leads in a term and the follower belongs to the group. When
 // that ends it returns nil: the request is made like any other, and may fail.
