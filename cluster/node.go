@@ -376,8 +376,8 @@ func (n *Node) openNet() (err error) {
 	n.net, err = peer.NewNet(peer.Options{
 		NodeID: n.identity.NodeID, ClusterID: n.identity.ClusterID, Listener: o.Listener, Dial: o.Dial, TLS: o.TLS, Vouch: n.vouch,
 		Resolve: n.resolve, Refuse: n.refuse, PeerDown: func(string) { kick(n.failover.kick) }, HealthCall: callStatus, Logger: o.Logger,
-		// Raft's own pause between heartbeats is up to a fifth of this timeout.
-		Limits:   peer.Limits{HeartbeatDelay: o.Timing.Election / 5, HandoverTimeout: o.Timing.Election},
+		// An idle leader has no other contacts, so each longer pause lets a shorter stall depose it.
+		Limits:   peer.Limits{HeartbeatDelay: o.Timing.Election / 6, HandoverTimeout: o.Timing.Election},
 		OpenFile: n.openFile,
 		Reported: n.watch.reported,
 	})

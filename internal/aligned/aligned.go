@@ -5,9 +5,11 @@ package aligned
 import "time"
 
 // Next returns the time until the next multiple of period. It is above 0, and at most period.
+// Multiples count from the full minute, so that a rounded period, such as a twelfth of a second,
+// does not drift away from the others.
 func Next(period time.Duration) time.Duration {
 	now := time.Now()
-	return now.Truncate(period).Add(period).Sub(now)
+	return period - now.Sub(now.Truncate(time.Minute))%period
 }
 
 // Pause is like Next, but skips a multiple that is less than half a period away. So two runs never

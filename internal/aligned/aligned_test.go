@@ -25,3 +25,12 @@ func TestWaitsEndAtMultiples(t *testing.T) {
 		})
 	}
 }
+
+func TestRoundedPeriodsMeet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(1000*time.Hour + 59200*time.Millisecond)
+		if apart := (Next(time.Second/12) - Next(time.Second/4)).Abs(); apart > time.Microsecond {
+			t.Errorf("a twelfth and a quarter of a second end %v apart", apart)
+		}
+	})
+}
