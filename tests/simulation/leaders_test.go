@@ -146,7 +146,7 @@ func TestLeaderZone(t *testing.T) {
 		g.elects(1, func() { g.preferZones(b.zone, b.zone, b.zone) })
 		g.elects(1, func() {
 			g.hang(4, b)
-			<-time.After(time.Minute)
+			<-time.After(30 * time.Second) // a first probation
 		})
 		g.until("the leader is back", func() bool { return g.leads(b) })
 	})
