@@ -27,7 +27,7 @@ var (
 	overlay  = flag.String("overlay", "", "replaces files of the working tree, as in go build")
 
 	// tiers has the value of TESTS for each tier.
-	tiers = map[string]string{"quick": "", "all": "all"}
+	tiers = map[string]string{"quick": "", "all": "all", "suites": "suites"}
 
 	// These match the two reasons for which a test may be skipped.
 	laterTier    = regexp.MustCompile(`: TESTS=\w+ go test runs it\n`)
@@ -38,7 +38,7 @@ func TestLastRelease(t *testing.T) {
 	if *tier == "" {
 		t.Skip("only with -tier, as in make suites SUITES=last-release")
 	}
-	if _, ok := tiers[*tier]; !ok {
+	if *tier != "quick" && *tier != "all" {
 		t.Fatalf("-tier %s: there are only quick and all", *tier)
 	}
 	suite.DisableTestCache()
@@ -56,10 +56,17 @@ func TestLastRelease(t *testing.T) {
 		t.Error(fault)
 	}
 	undo()
-	if *packages == allPackages && *pattern == "" {
-		for _, fault := range tr.judgeCorrections(t, list) {
+	if *packages != allPackages || *pattern != "" {
+		return
+	}
+	if *tier == "all" {
+		tr.tier = "suites" // a corrected test may be too long for the full run
+		for _, fault := range tr.judgeCorrected(t, list) {
 			t.Error(fault)
 		}
+	}
+	for _, fault := range tr.judgeCorrections(t, list) {
+		t.Error(fault)
 	}
 }
 
@@ -89,6 +96,16 @@ func (tr tree) judge(t *testing.T, repeatsLeft int, pattern string, packages ...
 	t.Logf("%d passed, %d failed, %d skipped: %s", count["pass"], count["fail"], count["skip"], name)
 	if count["pass"]+count["fail"] == 0 {
 		faults = append(faults, "no test ran: "+name)
+	}
+	return faults
+}
+
+// judgeCorrected returns a text for each fault of the tests that have a correction, with it.
+func (tr tree) judgeCorrected(t *testing.T, list []correction) (faults []string) {
+	undo := tr.correct(t, list)
+	defer undo()
+	for _, c := range list {
+		faults = append(faults, tr.judge(t, repeats, only(c.test), c.pkg)...)
 	}
 	return faults
 }

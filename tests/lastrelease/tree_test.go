@@ -35,7 +35,7 @@ const mixScript = `
 // tree is a directory with tests to run.
 type tree struct {
 	dir  string
-	tier string // quick or all
+	tier string // a key of tiers
 }
 
 // mix returns a directory with the tests of a release, and all other files of the working tree.
