@@ -15,7 +15,7 @@ import (
 
 const beatEvery = 100 * time.Millisecond
 
-// idleGroup is three nodes with a cluster's default timing, a few seconds after a write.
+// idleGroup is three nodes with about a cluster's default timing, a few seconds after a write.
 type idleGroup struct {
 	*peerKit
 	lead  *peerNode
