@@ -195,9 +195,10 @@ func (g *GroupLog) Entries(from, to uint64, fn func(*raft.Log) error) error {
 // StoreLog implements raft.LogStore.
 func (g *GroupLog) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs implements raft.LogStore. It writes once and syncs once. It does not sync if another group's sync has covered the write, or if the
-// transport will (latesync.go). The entries follow the last one. If there is a gap, a snapshot has taken the place of all entries so far, and they are
-// dropped.
+// StoreLogs implements raft.LogStore. It writes once and syncs once. It does not sync if another
+// group's sync has covered the write, or if the transport will (latesync.go). The entries follow
+// the last one. If there is a gap, a snapshot has taken the place of all entries so far, and they
+// are dropped.
 func (g *GroupLog) StoreLogs(logs []*raft.Log) error {
 	if err := g.logs.fail.Err(); err != nil || len(logs) == 0 {
 		return err
