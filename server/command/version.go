@@ -7,7 +7,7 @@ import (
 )
 
 // Version is the release that this program is, or will become. It rises right after a release.
-const Version = "0.8.0"
+const Version = "0.9.0"
 
 // sinceFlow is the release that brought order, expiry, schedules, totals and the console.
 const sinceFlow = "0.3.0"

@@ -16,7 +16,7 @@ import (
 const (
 	module  = "github.com/streamd/streamd/"
 	root    = "../.."
-	release = "9d74bd1" // 0.7.0
+	release = "98e0dbe" // 0.8.0
 )
 
 var (
