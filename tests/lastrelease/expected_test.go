@@ -11,15 +11,7 @@ type correction struct {
 
 // corrections has the expected failures, by the version of the release. Only those of the last
 // release are used.
-var corrections = map[string][]correction{
-	"0.7.0": {{
-		wrong: "KEEP deleted entries early for the disk although nobody added any",
-		pkg:   "./tests/integration/capacity", test: "TestSmallJobsLeaveAFullDisk",
-		files: "tests/integration/capacity/smalldisk_linux_test.go",
-		old:   `return c.Number("persistence", "aof_current_size")`,
-		new:   `c.Do(adds[0]...); return c.Number("persistence", "aof_current_size")`,
-	}},
-}
+var corrections = map[string][]correction{}
 
 // leftOut lists the tests that do not judge today's behaviour.
 var leftOut = []string{

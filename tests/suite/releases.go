@@ -10,17 +10,27 @@ import (
 // Release is a released version of streamd.
 type Release struct {
 	Version, Commit string
-	Level           int // its feature level
+	Level           int // its feature level, which may be that of the release before it
 }
 
 // Releases lists all releases, the oldest first.
 var Releases = []Release{
 	{"0.1.0", "cc0ad0a", 1}, {"0.2.0", "bdf01ab", 2}, {"0.3.0", "ce1a7dc", 3}, {"0.4.0", "07099dc", 4},
-	{"0.5.0", "7260954", 5}, {"0.6.0", "3a86288", 6}, {"0.7.0", "9d74bd1", 7},
+	{"0.5.0", "7260954", 5}, {"0.6.0", "3a86288", 6}, {"0.7.0", "9d74bd1", 7}, {"0.8.0", "98e0dbe", 7},
 }
 
 // LastRelease returns the newest release. Today's feature level is the same, or one higher.
 func LastRelease() Release { return Releases[len(Releases)-1] }
+
+// ReleaseOf returns the release with a version. It panics if Releases has none.
+func ReleaseOf(version string) Release {
+	for _, r := range Releases {
+		if r.Version == version {
+			return r
+		}
+	}
+	panic("there is no release " + version)
+}
 
 // Missing returns an error if the repository's history lacks the release.
 func (r Release) Missing() error {
