@@ -34,4 +34,22 @@ jobs:
           init-shell: none
       - name: Let root use the checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Find Go's version and caches
+        id: go
+        run: |
+          {
+            echo "version=$(go env GOVERSION)"
+            echo "builds=$(go env GOCACHE)"
+            echo "modules=$(go env GOMODCACHE)"
+          } >> "$GITHUB_OUTPUT"
+      # A new key begins with empty caches, so that they do not grow with each commit.
+      - name: Keep Go's caches, the linter and the programs of releases
+        uses: actions/cache@v4
+        with:
+          path: |
+            ${{ steps.go.outputs.builds }}
+            ${{ steps.go.outputs.modules }}
+            ~/.cache/streamd/golangci-lint-*
+            ~/.cache/streamd/releases
+          key: ${{ steps.go.outputs.version }}-${{ runner.arch }}-${{ hashFiles('**/go.sum', '.ci/run', 'tests/lint', 'tests/suite/releases.go') }}
       - run: .ci/run
