@@ -39,7 +39,7 @@ func serverRows() []command.Spec {
 	return []command.Spec{
 		{Name: "info", Arity: -1, Flags: command.Loading | command.Stale, Cats: command.CatDangerous, Since: "1.0.0",
 			Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-			Args: "[section [section ...]]", Summary: "Tells how the server is: clients, memory, log, cluster, counters.", Local: info},
+			Args: "[section [section ...]]", Summary: "Shows the state of the server: clients, memory, log, cluster, counters.", Local: info},
 		{Name: "time", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Since: "2.6.0", Tips: []string{"nondeterministic_output"},
 			Summary: "Tells the server's clock: Unix seconds, and microseconds.", Local: serverTime},
 		{Name: "lastsave", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Cats: command.CatAdmin | command.CatDangerous, Since: "1.0.0",

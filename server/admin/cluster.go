@@ -22,7 +22,7 @@ func clusterRows() []command.Spec {
 		{Name: "cluster|getkeysinslot", Arity: 4, Flags: command.Stale, Since: "3.0.0", Tips: shown, Args: "slot count",
 			Summary: "Lists keys of a slot in database 0.", Complexity: "O(N) for N keys",
 			Local: clustered(clusterGetKeys)},
-		{Name: "cluster|info", Arity: 2, Flags: command.Loading | command.Stale, Since: "3.0.0", Tips: shown, Summary: "Tells how the cluster is, as this node sees it.",
+		{Name: "cluster|info", Arity: 2, Flags: command.Loading | command.Stale, Since: "3.0.0", Tips: shown, Summary: "Shows the state of the cluster, as this node sees it.",
 			Local: clustered(clusterInfo)},
 		{Name: "cluster|keyslot", Arity: 3, Flags: command.Loading | command.Stale, Since: "3.0.0", Args: "key", Summary: "Computes to which slot a key belongs.",
 			Complexity: "O(N) for N bytes",

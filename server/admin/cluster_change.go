@@ -45,7 +45,7 @@ func clusterChanges() []command.Spec {
 		{Name: "cluster|failover", Arity: -2, Flags: change, Since: "3.0.0", Args: "[FORCE | TAKEOVER]", Local: clusterFailover,
 			Summary: "Makes this replica the leader in place of the node that it follows."},
 		{Name: "cluster|flushslots", Arity: 2, Flags: change, Since: "3.0.0", Summary: "Refuses: only CLUSTER SPLIT moves slots.", Local: flushSlots},
-		{Name: "cluster|forget", Arity: 3, Flags: change, Since: "3.0.0", Args: "node-id", Summary: "Lets a node go, after others lead what it led.",
+		{Name: "cluster|forget", Arity: 3, Flags: change, Since: "3.0.0", Args: "node-id", Summary: "Removes a node, after it has handed over its leaderships.",
 			Audit: auditMembers, Local: clusterForget},
 		{Name: "cluster|meet", Arity: -4, Flags: change, Since: "3.0.0", Args: "ip port [cluster-bus-port]", Local: clusterMeet,
 			Summary: "Asks another node to join the cluster.", Audit: auditMembers},

@@ -60,7 +60,7 @@ func splitRows() []command.Spec {
 			Args:       "<ON | OFF>",
 			Local:      clusterSlotRules,
 			AtLeaderOf: func([][]byte) int { return 0 },
-			Summary:    "Makes one shard refuse all that several would, or ends that.",
+			Summary:    "Turns the slot rules of a sharded cluster on or off, before the first split.",
 		},
 		{
 			Name:    "cluster|split",

@@ -19,7 +19,7 @@ func configRows() []command.Spec {
 		{Name: "config|resetstat", Arity: 2, Flags: adminFlags, Since: "2.0.0", Tips: all,
 			Summary: "Sets the counters of INFO to zero.", Local: configResetStat},
 		{Name: "config|rewrite", Arity: 2, Flags: adminFlags, Since: "2.8.0", Tips: all,
-			Summary: "Writes the settings that hold to the configuration file.", Local: notForSentinels(configRewrite)},
+			Summary: "Writes the current settings to the configuration file.", Local: notForSentinels(configRewrite)},
 		{Name: "config|set", Arity: -4, Flags: adminFlags, Since: "2.0.0", Tips: all,
 			Args: "parameter value [parameter value ...]", Summary: "Changes settings until the next start; CONFIG REWRITE keeps them.",
 			Complexity: "O(N) for N settings", Secrets: configSecrets,

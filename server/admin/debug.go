@@ -16,7 +16,7 @@ import (
 // debugRows is DEBUG. It is no container: its subcommands have no rows of their own, and their errors read differently.
 func debugRows() []command.Spec {
 	return []command.Spec{{Name: "debug", Arity: -2, Flags: adminFlags, Since: "1.0.0", Args: "subcommand [arg [arg ...]]",
-		Summary: "Has what tests need: digests, reloads, errors, sleep.", Complexity: "See its subcommands", Traits: command.Debugs,
+		Summary: "Provides tools for tests: digests, reloads, errors, sleep.", Complexity: "See its subcommands", Traits: command.Debugs,
 		Audit: &command.Audit{}, Local: debugCommand}}
 }
 

@@ -22,7 +22,7 @@ func handbackRows() []command.Spec {
 			Flags:   flags,
 			Since:   since,
 			Local:   handbackStart,
-			Summary: "Records changes for this connection, and tells where each shard led here went.",
+			Summary: "Starts recording changes, and tells to which server each led shard was handed back.",
 		},
 		{
 			Name:       "handback|changes",

@@ -18,7 +18,7 @@ func latencyRows() []command.Spec {
 		{Name: "latency|graph", Arity: 3, Flags: adminFlags, Since: "2.8.13", Tips: shown, Args: "event",
 			Summary: "Draws the samples of an event.", Local: latencyGraph},
 		{Name: "latency|histogram", Arity: -2, Flags: adminFlags, Since: "7.0.0", Tips: shown, Args: "[command [command ...]]",
-			Summary:    "Counts how often commands took how long.",
+			Summary:    "Shows a histogram of the duration of each command.",
 			Complexity: "O(N) for N commands", Local: latencyHistogram},
 		{Name: "latency|history", Arity: 3, Flags: adminFlags, Since: "2.8.13", Tips: shown, Args: "event",
 			Summary: "Lists the samples of an event: when, and how many milliseconds.", Local: latencyHistory},

@@ -44,7 +44,7 @@ func backupRows() []command.Spec {
 			Flags:   flags,
 			Since:   since,
 			Args:    "backup-id",
-			Summary: "Lets go of the snapshot and its bundles.",
+			Summary: "Releases the snapshot and its bundles.",
 			Local:   endBackup,
 		},
 		{

@@ -23,8 +23,8 @@ func expiryRows() []Spec {
 			Args: "key", Summary: summary, Parse: ttlParser(flags)}
 	}
 	rows := []Spec{
-		setter("expire", "1.0.0", "seconds", "Deletes a key in some seconds, at once if there are none.", 1000, machine.Relative),
-		setter("pexpire", "2.6.0", "milliseconds", "Deletes a key in some milliseconds, at once if there are none.", 1, machine.Relative),
+		setter("expire", "1.0.0", "seconds", "Gives a key a TTL in seconds; 0 or less deletes it at once.", 1000, machine.Relative),
+		setter("pexpire", "2.6.0", "milliseconds", "Gives a key a TTL in milliseconds; 0 or less deletes it at once.", 1, machine.Relative),
 		setter("expireat", "1.2.0", "unix-time-seconds", "Deletes a key at a Unix time in seconds, at once if it has passed.", 1000, 0),
 		setter("pexpireat", "2.6.0", "unix-time-milliseconds", "Deletes a key at a Unix time in milliseconds, at once if it has passed.", 1, 0),
 		getter("ttl", "1.0.0", "Tells in how many seconds a key expires: -1 never, -2 no key.", 0),
@@ -32,7 +32,7 @@ func expiryRows() []Spec {
 		getter("expiretime", "7.0.0", "Tells the Unix second at which a key expires: -1 never, -2 no key.", machine.TTLAbsolute),
 		getter("pexpiretime", "7.0.0", "Tells the Unix millisecond at which a key expires: -1 never, -2 no key.", machine.TTLAbsolute|machine.TTLInMS),
 		{Name: "persist", Arity: 2, Flags: Write | Fast, Since: "2.2.0", Keys: keyAt(1, KeyRW|KeyUpdate),
-			Args: "key", Summary: "Lets a key stay, whatever deadline it had.", Parse: parseKey(machine.Persist)},
+			Args: "key", Summary: "Clears the TTL of a key, so that it never expires.", Parse: parseKey(machine.Persist)},
 	}
 	for i := range rows {
 		if name := rows[i].Name; name == "ttl" || name == "pttl" {

@@ -66,7 +66,7 @@ func queueRows() []Spec {
 			Since:      sinceFlow,
 			Tips:       []string{"request_policy:all_shards", "nondeterministic_output"},
 			Args:       "[MATCH pattern] [COUNT count] [TROUBLE | DELAYED]",
-			Summary:    "Lists all queues and how much they have to do, with COUNT those with most.",
+			Summary:    "Lists all queues with their backlogs; with COUNT, the longest ones.",
 			Complexity: "O(N) for N keys and groups",
 			Parse:      parseXQueues,
 		},

@@ -27,7 +27,7 @@ func stringRows() []Spec {
 		{Name: "set", Arity: -3, Flags: Write | DenyOOM, Since: "1.0.0",
 			Keys:    noted(keyAt(1, KeyRW|KeyAccess|KeyUpdate|KeyVariable), "GET reads the old value, too."),
 			Args:    "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
-			Summary: "Sets a string; what the key held, and its deadline, are gone without KEEPTTL.",
+			Summary: "Replaces any value of a key with a string, and clears its TTL unless KEEPTTL is given.",
 			Parse:   parseSet},
 		{Name: "setnx", Arity: 3, Flags: Write | DenyOOM | Fast, Since: "1.0.0", Keys: keyAt(1, KeyOW|KeyInsert),
 			Args: "key value", Summary: "Sets a string unless the key exists.",

@@ -13,7 +13,7 @@ func transactionRows() []Spec {
 			Summary: "Ends a transaction and carries out nothing of it.", Complexity: "O(N) for N queued commands", Traits: NeverQueued, Step: StepDiscard},
 		{Name: "watch", Arity: -2, Flags: free, Cats: CatTransaction, Since: "2.2.0", Keys: keysFrom(1, 1, KeyRO),
 			Args:    "key [key ...]",
-			Summary: "Has EXEC do nothing if one of the keys changes before it.", Complexity: "O(N) for N keys",
+			Summary: "Makes the next EXEC run nothing if one of the keys changes first.", Complexity: "O(N) for N keys",
 			Traits: NeverQueued, Step: StepWatch},
 		{Name: "unwatch", Arity: 1, Flags: free, Cats: CatTransaction, Since: "2.2.0",
 			Summary: "Lets the next EXEC run, whatever became of the keys watched so far.", Complexity: "O(1)", Step: StepUnwatch},
@@ -25,11 +25,11 @@ func transactionRows() []Spec {
 	return append(rows,
 		Spec{Name: "wait", Arity: 3, Flags: Blocking, Cats: CatConnection, Group: "generic", Since: "3.0.0", Tips: acked,
 			Args:       "numreplicas timeout",
-			Summary:    "Waits until so many replicas have on disk what this connection wrote.",
+			Summary:    "Waits until numreplicas replicas have on disk what this connection wrote.",
 			Complexity: "O(1)", Traits: AnyConnection, Step: StepWait},
 		Spec{Name: "waitaof", Arity: 4, Flags: Blocking, Cats: CatConnection, Group: "generic", Since: "7.2.0", Tips: acked,
 			Args:       "numlocal numreplicas timeout",
-			Summary:    "Waits until this server and so many replicas have the writes on disk.",
+			Summary:    "Waits until this server and numreplicas replicas have the writes on disk.",
 			Complexity: "O(1)", Traits: AnyConnection, Step: StepWaitAOF},
 	)
 }
