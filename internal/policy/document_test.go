@@ -45,6 +45,24 @@ var spellings = strings.NewReplacer(
 	" from 0 to 1000000000000000", "", " of at most 1024 bytes", "",
 	"a number from 1 to 1000000000000000 and a duration, such as 100/1s or 5/10m, or 0", "a rate")
 
+// effects rewords texts for the page that released replies have to keep.
+var effects = strings.NewReplacer(
+	"it holds for what commands trim", "it applies only to trimming by commands",
+	"no XADD refused", "no XADD is refused",
+	"the limit is for claims", "the limit applies only to claims")
+
+// condition says when a need is not met. Replies use Need.String, which omits KEEP.
+func condition(need Need) string {
+	var names []string
+	for _, v := range need.oneOf {
+		if v.Text == "no" && len(need.oneOf) == 1 {
+			return "With `" + v.Option.String() + " yes`"
+		}
+		names = append(names, "`"+strings.TrimSpace(v.Option.String()+" "+v.Text)+"`")
+	}
+	return "Without " + orList(names)
+}
+
 func optionsTable(s Scope) string {
 	var b strings.Builder
 	b.WriteString("| option | default | takes | meaning |\n|---|---|---|---|\n")
@@ -56,7 +74,7 @@ func optionsTable(s Scope) string {
 		}
 		what := r.What
 		for _, need := range r.Needs {
-			what += ". Without " + need.String() + ": " + need.Alone
+			what += ". " + condition(need) + ", " + effects.Replace(need.Alone)
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.Name, shown, spellings.Replace(r.Takes()), what)
 	}

@@ -86,16 +86,16 @@ const (
 
 // table has the options in the order in which replies and the documentation show them.
 var table = [numOptions]Row{
-	MaxLen:   {Name: "MAXLEN", kind: count, Default: "0", What: "most entries of the stream; 0: no limit"},
+	MaxLen:   {Name: "MAXLEN", kind: count, Default: "0", What: "maximum number of entries; 0: no limit"},
 	MaxAge:   {Name: "MAXAGE", kind: duration, Default: "0", What: "how long an entry stays, by the time in its id; 0: no limit"},
-	MaxBytes: {Name: "MAXBYTES", kind: size, Default: "0", What: "most bytes of data in the stream; 0: no limit"},
+	MaxBytes: {Name: "MAXBYTES", kind: size, Default: "0", What: "maximum size of the stream's data; 0: no limit"},
 	TrimMode: {
 		Name:    "TRIMMODE",
 		kind:    choice,
 		words:   []string{"KEEPREF", "DELREF", acked},
 		Default: "KEEPREF",
-		What: "what trimming does about groups: " +
-			"leave them alone, take the entry from them, too, or spare what they have not acknowledged",
+		What: "how trimming treats groups: KEEPREF leaves their pending entries, DELREF removes those too, " +
+			"and ACKED spares entries that a group has not acknowledged",
 		Needs: []Need{{[]requirement{{MaxLen, ""}, {MaxAge, ""}, {MaxBytes, ""}}, "it holds for what commands trim"}},
 	},
 	DeleteAcked: {
@@ -109,7 +109,7 @@ var table = [numOptions]Row{
 		Name:    "GROUPIDLE",
 		kind:    duration,
 		Default: "0",
-		What:    "groups without a request for so long hold nothing back; 0: they always do",
+		What:    "a group that is idle for this time no longer protects its entries from deletion; 0: off",
 		Needs:   []Need{{[]requirement{{DeleteAcked, yes}, {TrimMode, acked}, {Keep, ""}}, "only commands with ACKED wait for groups"}},
 	},
 	Overflow: {
@@ -127,7 +127,7 @@ var table = [numOptions]Row{
 		kind:    duration,
 		Default: "0",
 		Since:   3,
-		What:    "entries expire so long after they were added, unless they have a TTL of their own; 0: never",
+		What:    "entries expire this long after they were added, unless they have a TTL of their own; 0: never",
 	},
 	TTLField: {
 		Name:  "TTLFIELD",
@@ -155,7 +155,7 @@ var table = [numOptions]Row{
 		kind:    duration,
 		Default: "1h",
 		Since:   3,
-		What:    "entries of a name replace each other for so long, then the waiting one stays; 0: no limit",
+		What:    "entries of a name replace each other for this time, then the waiting one stays; 0: no limit",
 		Needs:   []Need{{[]requirement{{UniqueMode, replace}}, "only XADD with REPLACE replaces entries"}},
 	},
 	Trace: {
@@ -170,7 +170,7 @@ var table = [numOptions]Row{
 		kind:    lifetime,
 		Default: forever,
 		Since:   6,
-		What: "how long a finished entry stays at most, by the time in its id; it goes sooner if room is short. " +
+		What: "how long a finished entry stays at most, by the time in its id; it is deleted sooner if room is short. " +
 			"Replies show KEEP only where it is set",
 		Needs: []Need{{[]requirement{{DeleteAcked, "no"}}, "finished entries are deleted at once"}},
 	},
@@ -193,7 +193,7 @@ var table = [numOptions]Row{
 		Name:    "MAXDELIVER",
 		kind:    count,
 		Default: "0",
-		What:    "most deliveries of an entry, then it is a dead letter; 0: no limit",
+		What:    "maximum deliveries of an entry before it becomes a dead letter; 0: no limit",
 		Needs:   []Need{{[]requirement{{Visibility, ""}}, "no entry is delivered again by itself, and the limit is for claims"}},
 	},
 	DeadLetters: {
@@ -208,7 +208,7 @@ var table = [numOptions]Row{
 		Name:    "CONSUMERTTL",
 		kind:    duration,
 		Default: "0",
-		What:    "a consumer without pending entries that has not asked for so long is removed; 0: never",
+		What:    "a consumer without pending entries is removed after this idle time; 0: never",
 	},
 
 	KeyField: {
@@ -241,7 +241,7 @@ var table = [numOptions]Row{
 		kind:    count,
 		Default: "0",
 		Since:   3,
-		What:    "most entries of one key that consumers hold at a time; 0: no limit",
+		What:    "maximum entries of one key that consumers hold at a time; 0: no limit",
 		Needs:   []Need{needsKeys, needsVisibility},
 	},
 	MaxPending: {
@@ -249,17 +249,17 @@ var table = [numOptions]Row{
 		kind:    count,
 		Default: "0",
 		Since:   3,
-		What:    "most entries that consumers hold at a time; 0: no limit",
+		What:    "maximum entries that consumers hold at a time; 0: no limit",
 		Needs:   []Need{needsVisibility},
 	},
-	Rate:    {Name: "RATE", kind: rate, Default: "0", Since: 3, What: "most deliveries in any such time, retries included; 0: no limit"},
-	KeyRate: {Name: "KEYRATE", kind: rate, Default: "0", Since: 3, What: "the same for each key", Needs: []Need{needsKeys}},
+	Rate:    {Name: "RATE", kind: rate, Default: "0", Since: 3, What: "maximum deliveries per period, retries included; 0: no limit"},
+	KeyRate: {Name: "KEYRATE", kind: rate, Default: "0", Since: 3, What: "like RATE, for each key", Needs: []Need{needsKeys}},
 	Single: {
 		Name:    "SINGLE",
 		kind:    duration,
 		Default: "0",
 		Since:   3,
-		What:    "one consumer gets all entries; another takes over when it has not asked for so long; 0: off",
+		What:    "one consumer gets all entries; another takes over when it has been idle for this time; 0: off",
 	},
 	Paused: {Name: "PAUSED", kind: choice, words: yesNo, Default: "no", Since: 3, What: "`>` delivers nothing, and readers wait"},
 	Expired: {
@@ -282,7 +282,7 @@ var table = [numOptions]Row{
 		words:   yesNo,
 		Default: "no",
 		Since:   5,
-		What: "other defaults: VISIBILITY 30s, BACKOFF 1s,5s,30s,2m,10m, MAXDELIVER 10, CONSUMERTTL 1h. " +
+		What: "yes sets these defaults: VISIBILITY 30s, BACKOFF 1s,5s,30s,2m,10m, MAXDELIVER 10, CONSUMERTTL 1h. " +
 			"Policies and the group's own options win over them. Replies show RETRY only where it is set",
 	},
 }

@@ -172,16 +172,16 @@ func containerTable() table {
 		from("[unsent replies](#slow-readers) endanger the process", func(limit, used int64) bool {
 			return Replies.InMemory(budgetAt(limit, used).OutputStage(limit, 0)) == Stops
 		}),
-		sharesOf("the *free memory*, which the next table divides, ends", func(limit int64) int64 {
+		sharesOf("upper end of the *free memory* in the next table", func(limit int64) int64 {
 			return budgetAt(limit, 0).TemporaryBytes
 		}),
 		sharesOf("a [script](#scripts) that adds data is undone", func(limit int64) int64 {
 			return budgetAt(limit, 0).ScriptDataBytes(false)
 		}),
-		sharesOf("so is one that takes a job", func(limit int64) int64 {
+		sharesOf("a script that adds data and takes a job is undone", func(limit int64) int64 {
 			return budgetAt(limit, 0).ScriptDataBytes(true)
 		}),
-		from("a connection cannot [register](#transactions-and-connections) more", func(limit, used int64) bool {
+		from("a connection cannot [watch, track or subscribe to](#transactions-and-connections) more", func(limit, used int64) bool {
 			return !ResultFits(limit, used, Registrations.SpareBytes(limit))
 		}),
 		from("a [large value](#large-values), a script or a transaction does not fit", func(limit, used int64) bool {
@@ -287,10 +287,10 @@ func diskRuleTable() table {
 			percent(Disk{Lenient: true, Reserve: unit, Margin: unit}.Floor(), unit), " of the margin, at most ",
 			sizeText(maxLenientMargin), ", plus ", sizeText(jobLogBytes), " for each job in a list or a group")},
 		{"files for which such a server keeps no reserve", "less than " + sizeText(minGuardedBytes)},
-		{"finished entries that are too few to [pay for additions](storage.md#keep-on-a-crowded-disk)",
+		{"finished entries that are too few to [delete early](storage.md#keep-on-a-crowded-disk)",
 			"up to " + percent(1, slightShare) + " of the margin"},
-		{"the *surcharge* on additions while the reserve is in use", percent(1, surchargeShare)},
-		{"the wait of the first additions that nothing pays for", fmt.Sprint(patience.Seconds(), " seconds")},
+		{"extra early deletion while the reserve is in use", percent(1, surchargeShare) + " of what is added"},
+		{"how long additions wait for room before the first `OOM`", fmt.Sprint(patience.Seconds(), " seconds")},
 		{"other files on a *dedicated disk*", "up to " + percent(1, foreignShare) + " of it"},
 	}
 }
