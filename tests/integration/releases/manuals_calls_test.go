@@ -112,6 +112,7 @@ func (c *calls) queues() {
 	c.eachUntil(`work orders`, "redis-cli XADD orders '*' item pen; test -s output; "+
 		"redis-cli XRANGE '{orders}:dead' - + | grep pen")
 	c.eachUntil(`work '\{mail`, "redis-cli XADD '{mail}:low' '*' to ann; grep ann sent")
+	c.eachUntil(`work jobs:mail`, "redis-cli XADD jobs:mail '*' to bob; grep bob sent")
 	c.each(`tail`, "CALL | grep pen")
 	c.each(`redrive`, "CALL")
 	c.each(`definitions`, "CALL; grep billing queues.yaml")

@@ -51,6 +51,12 @@ func TestReleaseData(t *testing.T) {
 				openCluster(t, dir, digests["cluster"])
 			})
 			openBackups(t, dir, digests)
+			if digest, ok := digests["settled"]; ok { // since 0.8.0
+				t.Run("settled", func(t *testing.T) {
+					t.Parallel()
+					openSettled(t, filepath.Join(dir, "settled.tgz"), digest)
+				})
+			}
 			t.Run("backup", func(t *testing.T) {
 				t.Parallel()
 				files := suite.ShortDir(t)

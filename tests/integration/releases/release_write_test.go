@@ -312,6 +312,7 @@ func TestWriteReleaseData(t *testing.T) {
 	digests := writeServer(t, filepath.Join(to, "always.tgz"), "always", false)
 	digests += writeServer(t, filepath.Join(to, "everysec.tgz"), "everysec", true)
 	digests += writeCluster(t, to)
+	digests += writeSettled(t, filepath.Join(to, "settled.tgz"))
 	if err := os.WriteFile(filepath.Join(to, digestsFile), []byte(digests), 0o644); err != nil {
 		t.Fatal(err)
 	}
