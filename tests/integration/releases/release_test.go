@@ -40,6 +40,7 @@ func TestReleaseData(t *testing.T) {
 			digests[name] = digest
 		}
 		t.Run(filepath.Base(dir), func(t *testing.T) {
+			t.Parallel()
 			for _, policy := range []string{"always", "everysec"} {
 				t.Run(policy, func(t *testing.T) {
 					t.Parallel()
