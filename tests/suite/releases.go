@@ -24,16 +24,6 @@ var Releases = []Release{
 // LastRelease returns the newest release. Today's feature level is the same, or one higher.
 func LastRelease() Release { return Releases[len(Releases)-1] }
 
-// ReleaseOf returns the release with a version. It panics if Releases has none.
-func ReleaseOf(version string) Release {
-	for _, r := range Releases {
-		if r.Version == version {
-			return r
-		}
-	}
-	panic("there is no release " + version)
-}
-
 // Missing returns an error if the repository's history lacks the release.
 func (r Release) Missing() error {
 	if err := exec.Command("git", "cat-file", "-e", r.Commit+"^{commit}").Run(); err != nil {

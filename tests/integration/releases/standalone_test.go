@@ -1,6 +1,7 @@
 package releases
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,7 +12,7 @@ import (
 func TestStandalonePortWaitsForTheUpgrade(t *testing.T) {
 	suite.Long(t, "it builds the program of a release")
 	t.Parallel()
-	before := suite.ReleaseOf("0.6.0")
+	before := suite.Releases[slices.IndexFunc(suite.Releases, func(r suite.Release) bool { return r.Version == "0.6.0" })]
 	if err := before.Missing(); err != nil {
 		kit.Missing(t, err.Error())
 	}
