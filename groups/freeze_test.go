@@ -10,8 +10,8 @@ import (
 	"github.com/streamd/streamd/stream"
 )
 
-// TestImageIsReadWhileTheSetChanges is for the race detector above all.
-func TestImageIsReadWhileTheSetChanges(t *testing.T) {
+// TestConcurrentReadsOfImages is for the race detector above all.
+func TestConcurrentReadsOfImages(t *testing.T) {
 	x := New()
 	for n := range 3 {
 		g := x.Create(fmt.Appendf(nil, "g%d", n), stream.MinID, 0)

@@ -8,7 +8,7 @@ import (
 )
 
 // Readers walk images on other goroutines while the stream is written to; run with -race.
-func TestImagesAreReadBesideTheStream(t *testing.T) {
+func TestConcurrentReadsOfImages(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 9))
 	s := New()
 	var readers sync.WaitGroup

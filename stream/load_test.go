@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// beside is a Runner that starts a goroutine for each task, and counts those not waited for.
-type beside struct{ open atomic.Int64 }
+// goroutineRunner starts a goroutine for each task, and counts those not waited for.
+type goroutineRunner struct{ open atomic.Int64 }
 
-func (x *beside) run(task func()) (wait func()) {
+func (x *goroutineRunner) run(task func()) (wait func()) {
 	x.open.Add(1)
 	done := make(chan struct{})
 	go func() {
@@ -50,9 +50,9 @@ func offsets(src []byte) (list []int) {
 	return list
 }
 
-func TestBlocksAreCheckedBeside(t *testing.T) {
+func TestConcurrentChecksOfBlocks(t *testing.T) {
 	whole := many(t).Encode(nil)
-	var x beside
+	var x goroutineRunner
 	got, err := DecodeFrom(bytes.NewReader(whole), x.run)
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestBlocksAreCheckedBeside(t *testing.T) {
 }
 
 // However many blocks are on their way, the error is that of one after the other, and no task outlives it.
-func TestErrorsBesideAreThoseInOrder(t *testing.T) {
+func TestConcurrentChecksGiveTheSameErrors(t *testing.T) {
 	whole := many(t).Encode(nil)
 	at := offsets(whole)
 	if len(at) < 2*blocksAhead {
@@ -77,7 +77,7 @@ func TestErrorsBesideAreThoseInOrder(t *testing.T) {
 	compare := func(name string, open func() io.Reader) {
 		t.Helper()
 		_, want := DecodeFrom(open(), nil)
-		var x beside
+		var x goroutineRunner
 		s, got := DecodeFrom(open(), x.run)
 		if (s == nil) != (want != nil) || fmt.Sprint(got) != fmt.Sprint(want) || errors.Is(got, ErrDamaged) != errors.Is(want, ErrDamaged) {
 			t.Errorf("%s: got %v, want %v", name, got, want)

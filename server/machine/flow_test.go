@@ -138,8 +138,8 @@ func TestDelayFieldPath(t *testing.T) {
 	}
 }
 
-// TestKeysAside: XGROUP KEYS over a long backlog is answered from images.
-func TestKeysAside(t *testing.T) {
+// TestConcurrentGroupKeys: XGROUP KEYS over a long backlog is answered from images.
+func TestConcurrentGroupKeys(t *testing.T) {
 	d := newDialogue(t)
 	d.addKeyed(2*MostAtOnce, func(i int) string { return fmt.Sprint(i % 7) })
 	d.do(`XGROUP CREATE s g 0 KEYFIELD k KEYPENDING 2`)

@@ -27,7 +27,7 @@ func (x *threads) run(task func()) (wait func()) {
 }
 
 // A snapshot that is checked by several at once is refused for the same reason as by one, and leaves the machine as it was.
-func TestRestoreWithRefusesDamage(t *testing.T) {
+func TestConcurrentRestoreRefusesDamage(t *testing.T) {
 	m := New(1)
 	value := bytes.Repeat([]byte("v"), 200)
 	for i := range 4000 {

@@ -199,7 +199,7 @@ func TestImageWhileChanging(t *testing.T) {
 }
 
 // What was taken is encoded on another goroutine while the machine goes on: run with -race.
-func TestEncodingBesideChanges(t *testing.T) {
+func TestConcurrentEncoding(t *testing.T) {
 	x := newWorld(t)
 	gen := newRandomOps(1)
 	for range 2000 {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -78,12 +79,20 @@ func behind(steps []step) (changed []step) {
 	return changed
 }
 
+// quickSeeds returns n, or 1 with the race detector, which makes a seed many times as slow.
+func quickSeeds(n uint64) uint64 {
+	if race.Enabled {
+		return 1
+	}
+	return n
+}
+
 // TestCombinations goes on after a finding, and reports each kind once.
 func TestCombinations(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is tiny, and most of it garbage
 	count := *runs
 	if count == 0 && *duration == 0 {
-		count = suite.Pick[uint64](25, allSeeds)
+		count = suite.Pick(quickSeeds(25), allSeeds)
 	}
 	seeds := map[string][]uint64{} // by the signature of their failure
 	seed, steps, accepted := *firstSeed, 0, coverage{}

@@ -98,7 +98,7 @@ func TestCombinationsOnDisk(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	count, reported := *runs, map[string]bool{}
 	if count == 0 && *duration == 0 {
-		count = suite.Pick[uint64](8, 40)
+		count = suite.Pick(quickSeeds(8), 40)
 	}
 	wantDelayedOps(t, count)
 	for seed, end := *firstSeed, time.Now().Add(*duration/4); seed < *firstSeed+count || time.Now().Before(end); seed++ {

@@ -60,7 +60,7 @@ func isServerWide(spec *command.Spec) bool {
 func TestRestrictedUser(t *testing.T) {
 	specs := slices.DeleteFunc(slices.Clone(table.Specs()), func(s *command.Spec) bool { return s.Container || isServerWide(s) })
 	reported := map[string]bool{}
-	for seed := *firstSeed; seed < *firstSeed+max(*runs, suite.Pick[uint64](4, 30)); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+max(*runs, suite.Pick(quickSeeds(4), 30)); seed++ {
 		var log strings.Builder
 		if found := catch(func() { exploreRestricted(seed, specs, &log) }); found != nil && !reported[found.kind] {
 			reported[found.kind] = true

@@ -55,6 +55,7 @@ func TestModelsCorrect(t *testing.T) {
 
 // TestModelsPlanted: each model finds the lies of its kind by itself.
 func TestModelsPlanted(t *testing.T) {
+	skipWithDetector(t)
 	var truths []*Run
 	for seed := range uint64(3) {
 		run := play(t, calmScene(2+seed))

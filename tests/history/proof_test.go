@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -18,6 +19,15 @@ func testLimits() Limits {
 	lim.Require = []string{"C1", "C2", "C3", "C4", "C5", "C6", "C7", "C8", "C9", "C10", "C11", "E1",
 		"G1", "G2", "G3", "G4", "G5", "G6", "G7", "G8", "I1"}
 	return lim
+}
+
+// skipWithDetector skips a slow test that has no other goroutines than TestCorrect and
+// TestModelsCorrect. The runs without the race detector have it.
+func skipWithDetector(t *testing.T) {
+	t.Helper()
+	if race.Enabled {
+		t.Skip("too slow with the race detector")
+	}
 }
 
 // TestCorrect: a correct server passes every checker, whatever the seed.
@@ -34,6 +44,7 @@ func TestCorrect(t *testing.T) {
 
 // TestSavedRun: a run that is saved and loaded is the same run.
 func TestSavedRun(t *testing.T) {
+	skipWithDetector(t)
 	sc := defaultScene(1)
 	sc.plan.Jobs = 2
 	run := play(t, sc)
@@ -506,6 +517,7 @@ func BenchmarkJudge(b *testing.B) {
 
 // TestManyOperations: a history of that length is true to the checkers as a short one is.
 func TestManyOperations(t *testing.T) {
+	skipWithDetector(t)
 	n := suite.Pick(20_000, 100_000)
 	v := Judge(manyOperations(n), testLimits())
 	if t.Log(v); len(v.Broken) > 0 || v.Ops < n {

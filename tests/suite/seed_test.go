@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/streamd/streamd/tests/race"
 )
 
 func TestSeed(t *testing.T) {
@@ -43,6 +45,9 @@ func TestByChance(t *testing.T) {
 
 // TestSeedsAreFixed: no test of the repository draws other numbers in its next run.
 func TestSeedsAreFixed(t *testing.T) {
+	if race.Enabled {
+		t.Skip("it only reads sources, and the quick run has it")
+	}
 	root := os.DirFS("../..")
 	err := fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
