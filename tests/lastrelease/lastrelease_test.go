@@ -24,6 +24,8 @@ var (
 	tier     = flag.String("tier", "", "run the last release's tests: quick or all")
 	packages = flag.String("packages", allPackages, "the packages of those tests")
 	pattern  = flag.String("tests", "", "a pattern for their names")
+	parts    = flag.Int("parts", 1, "divide the packages into so many parts")
+	part     = flag.Int("part", 1, "the part to run, from 1")
 	overlay  = flag.String("overlay", "", "replaces files of the working tree, as in go build")
 
 	// tiers has the value of TESTS for each tier.
@@ -41,13 +43,20 @@ func TestLastRelease(t *testing.T) {
 	if *tier != "quick" && *tier != "all" {
 		t.Fatalf("-tier %s: there are only quick and all", *tier)
 	}
+	if *part < 1 || *part > *parts {
+		t.Fatalf("-part %d: give a number from 1 to %d", *part, *parts)
+	}
 	suite.DisableTestCache()
 	release := suite.LastRelease()
 	must(t, release.Missing())
 	tr := tree{dir: mix(t, release), tier: *tier}
-	chosen := strings.Fields(*packages)
+	chosen := tr.withTests(t, strings.Fields(*packages))
 	if *packages == allPackages && *tier == "all" {
 		chosen = append(chosen, foreignClients)
+	}
+	chosen = share(chosen, *part, *parts)
+	if len(chosen) == 0 {
+		t.Fatalf("part %d has no package with tests", *part)
 	}
 
 	list := corrections[release.Version]
@@ -56,7 +65,7 @@ func TestLastRelease(t *testing.T) {
 		t.Error(fault)
 	}
 	undo()
-	if *packages != allPackages || *pattern != "" {
+	if *packages != allPackages || *pattern != "" || *part != *parts { // the last part judges the corrections
 		return
 	}
 	if *tier == "all" {
@@ -68,6 +77,14 @@ func TestLastRelease(t *testing.T) {
 	for _, fault := range tr.judgeCorrections(t, list) {
 		t.Error(fault)
 	}
+}
+
+// share deals the packages to the parts in turn, and returns those of one part.
+func share(packages []string, part, parts int) (own []string) {
+	for i := part - 1; i < len(packages); i += parts {
+		own = append(own, packages[i])
+	}
+	return own
 }
 
 // judge runs tests, repeats each failed one alone, and returns a text for each fault.

@@ -37,6 +37,18 @@ var (
 	verdict = regexp.MustCompile(`(?m)^(PASS|FAIL)$`)
 )
 
+// withTests returns the packages that match the patterns and have tests. Broken ones are included,
+// so that goTest reports them.
+func (tr tree) withTests(t *testing.T, patterns []string) []string {
+	const format = "{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}"
+	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-e", "-f", format}, patterns...)...)
+	cmd.Dir = tr.dir
+	cmd.Stderr = t.Output()
+	out, err := cmd.Output()
+	must(t, err)
+	return strings.Fields(strings.ReplaceAll(string(out), module, "."))
+}
+
 // goTest runs the tests that match a pattern. It returns their results, and a text for each package
 // that has not run all its tests or has failed outside of them.
 func (tr tree) goTest(t *testing.T, pattern string, packages ...string) (tests []*result, broken []string) {

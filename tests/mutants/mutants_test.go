@@ -60,7 +60,8 @@ func TestMutants(t *testing.T) {
 	t.Run("of", func(t *testing.T) {
 		for _, m := range list {
 			tried++
-			t.Run(strings.ReplaceAll(m.name, " ", "-"), func(t *testing.T) {
+			// tests/parts divides the mutants by the package in this name.
+			t.Run(m.pkg+"/"+strings.ReplaceAll(m.name, " ", "-"), func(t *testing.T) {
 				t.Parallel()
 				free <- struct{}{}
 				defer func() { <-free }()

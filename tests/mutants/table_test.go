@@ -1,6 +1,6 @@
 package mutants
 
-// mutants are the mistakes. The first of each kind is tried in CI; what is long, with -all.
+// mutants are the mistakes.
 func mutants() []mutant {
 	var list []mutant
 	for _, part := range [][]mutant{storage(), raftRules(), answers(), state(), budgets(), relays(), promises()} {
