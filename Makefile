@@ -1,4 +1,4 @@
-.PHONY: run build dist clients test suites check fuzz torture bench bench-release bench-workers bench-suite bench-cluster scale microbench profile pictures docs
+.PHONY: run build dist clients test suites list-suites check fuzz torture bench bench-release bench-workers bench-suite bench-cluster scale microbench profile pictures docs
 
 # The servers to compare with: make bench REDIS=path/redis-server,path/valkey-server NATS=path/nats-server
 # Without them, the installed ones. ONLY is a pattern for the names of the rows to renew.
@@ -20,15 +20,21 @@ clients: ## bin/clients: the wheel for Python and the tarball for Node; needs pi
 test: ## the full run, with the race detector on what has goroutines
 	tests/recap tests/full
 
-# SOURCES is a folder with checkouts of redis, redis-py and ioredis; SUITES names those to run, all without it.
+# SOURCES is a folder with checkouts of redis, redis-py and ioredis.
+# SUITES names the parts or groups to run, all without it.
 # TIER=quick limits the suite last-release to the quick tests of that release.
 SOURCES ?= .
 suites: build ## all that is too long for CI, and the tests that other projects have for a Redis (port 6379)
 	tests/others/run bin/streamd "$(SOURCES)" $(SUITES)
 
+list-suites: ## the parts of the suites, and their groups
+	@tests/others/run --list
+
+# BASE is the branch or commit that the change began at: make check BASE=HEAD~3
 check: ## what a change must pass before it is sent
 	tests/lint
 	go test ./...
+	tests/recap tests/check
 
 # FUZZTIME for each target. PACKAGES chooses some: PACKAGES=tests/combinations
 FUZZTIME ?= 1m
