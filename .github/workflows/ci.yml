@@ -19,7 +19,8 @@ jobs:
     container:
       image: golang:1.26-bookworm # .ci/run installs Debian's packages
       # Torture makes network namespaces, and mounts file systems on loop devices.
-      options: --privileged --init --volume /dev:/dev
+      # Tests under a memory limit make cgroups beside that of the container.
+      options: --privileged --cgroupns host --init --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
         with:

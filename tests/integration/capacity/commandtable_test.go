@@ -56,10 +56,7 @@ func TestEveryCommandIsClassifiedBySize(t *testing.T) {
 func TestCommandsOnLargeValues(t *testing.T) {
 	suite.VeryLong(t, "starts hundreds of servers")
 	program := kit.PlainBinary
-	limited, err := inMemoryCgroup(t, program, tableContainerBytes)
-	if err != nil {
-		t.Skip(err)
-	}
+	limited := kit.NeedContainers(t, program, tableContainerBytes).Program
 	for _, v := range largeValues {
 		t.Run(v.name, func(t *testing.T) {
 			s := v.build(t, program)

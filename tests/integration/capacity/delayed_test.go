@@ -24,12 +24,7 @@ var delayedCount = flag.Int("delayed", 10_000_000, "messages in TestDelayedLarge
 func TestDelayedLargerThanMemory(t *testing.T) {
 	suite.VeryLong(t, "writes gigabytes")
 	flags := []string{"--stream-memory", "64mb"}
-	program, err := inMemoryCgroup(t, kit.PlainBinary, 1<<30)
-	if err != nil {
-		t.Logf("maxmemory stands in for a cgroup: %v", err)
-		program = kit.PlainBinary
-		flags = append(flags, "--maxmemory", "512mb")
-	}
+	program, flags := inCgroupOrMaxmemory(t, kit.PlainBinary, 1<<30, flags)
 	for _, streams := range []int{1, 1000} {
 		t.Run(fmt.Sprint("server with ", streams), func(t *testing.T) {
 			p, r := kit.StartTCP(t, program, flags...), newReminders(t, streams)

@@ -13,10 +13,7 @@ import (
 // and MIGRATE need no such room.
 func TestLargeStreamsLeaveTheirContainer(t *testing.T) {
 	suite.VeryLong(t, "moves hundreds of megabytes")
-	program, err := inMemoryCgroup(t, kit.PlainBinary, 256<<20)
-	if err != nil {
-		t.Skip(err)
-	}
+	program := kit.NeedContainers(t, kit.PlainBinary, 256<<20).Program
 	for sizeMiB, mayRefuse := range map[int]bool{103: false, 128: true} {
 		t.Run(strconv.Itoa(sizeMiB), func(t *testing.T) {
 			source := kit.StartTCP(t, program)
@@ -40,10 +37,7 @@ func TestLargeStreamsLeaveTheirContainer(t *testing.T) {
 // into the source's memory, or into one piece.
 func TestImportOfTooManyDelayed(t *testing.T) {
 	suite.VeryLong(t, "writes hundreds of megabytes")
-	program, err := inMemoryCgroup(t, kit.PlainBinary, 256<<20)
-	if err != nil {
-		t.Skip(err)
-	}
+	program := kit.NeedContainers(t, kit.PlainBinary, 256<<20).Program
 	source, r := kit.StartTCP(t, program, "--stream-memory", "64mb"), newReminders(t, 1)
 	source.Client().RunLines("SET a 1", "SET z 1")
 	for _, reason := range []string{"more than the process has left", "more than 512 MiB"} {

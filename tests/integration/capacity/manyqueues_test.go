@@ -1,14 +1,9 @@
 package capacity
 
 import (
-	"cmp"
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -40,11 +35,7 @@ func TestManyQueuesLargerThanMemory(t *testing.T) {
 	suite.VeryLong(t, "writes gigabytes")
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // replies are much garbage on a small heap
 	flags := []string{"--stream-memory", "auto"}
-	program, err := inMemoryCgroup(t, kit.Binary, 512<<20)
-	if err != nil {
-		t.Logf("maxmemory stands in for a cgroup: %v", err)
-		program, flags = kit.Binary, append(flags, "--maxmemory", "256mb")
-	}
+	program, flags := inCgroupOrMaxmemory(t, kit.Binary, 512<<20, flags)
 	t.Run("server", func(t *testing.T) {
 		p := kit.StartTCP(t, program, flags...)
 		fillKillAndDrain(t, []*kit.Process{p}, func() *kit.Process { return p })
@@ -56,27 +47,15 @@ func TestManyQueuesLargerThanMemory(t *testing.T) {
 	})
 }
 
-// inMemoryCgroup returns a script that runs program in a new memory cgroup, below that of the test.
-// It needs root and version 1 of cgroups.
-func inMemoryCgroup(t *testing.T, program string, limitBytes int) (script string, err error) {
-	list, err := os.ReadFile("/proc/self/cgroup")
-	own := regexp.MustCompile(`:memory:(.*)`).FindSubmatch(list)
-	if own == nil {
-		return "", cmp.Or(err, errors.New("the process has no memory cgroup of version 1"))
-	}
-	parent, err := os.MkdirTemp("/sys/fs/cgroup/memory"+string(own[1]), "streamd")
+// inCgroupOrMaxmemory returns a program and flags that keep a server within the limit. Half of it
+// as maxmemory stands in where the machine has no cgroup.
+func inCgroupOrMaxmemory(t *testing.T, program string, limitBytes int, flags []string) (string, []string) {
+	containers, err := kit.NewContainers(t, program, limitBytes)
 	if err != nil {
-		return "", err
+		t.Logf("maxmemory stands in for a cgroup: %v", err)
+		return program, append(flags, "--maxmemory", strconv.Itoa(limitBytes/2))
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(parent) }) // it removes an empty cgroup in spite of its files
-	script = filepath.Join(t.TempDir(), "streamd")
-	return script, os.WriteFile(script, fmt.Appendf(nil, `#!/bin/sh -e
-group=%s/$$
-mkdir "$group"
-echo %d >"$group/memory.limit_in_bytes"
-echo $$ >"$group/cgroup.procs"
-exec %q "$@"
-`, parent, limitBytes, program), 0o700)
+	return containers.Program, flags
 }
 
 func fillKillAndDrain(t *testing.T, nodes []*kit.Process, leader func() *kit.Process) {

@@ -19,10 +19,7 @@ func TestManyStreamsFallDueTogether(t *testing.T) {
 	const perStream = 8
 	for _, size := range []struct{ limitMiB, streams int }{{128, 5000}, {256, 12_000}} {
 		t.Run(fmt.Sprint(size.limitMiB, " MiB"), func(t *testing.T) {
-			program, err := inMemoryCgroup(t, kit.PlainBinary, size.limitMiB<<20)
-			if err != nil {
-				t.Skipf("it needs a cgroup: %v", err)
-			}
+			program := kit.NeedContainers(t, kit.PlainBinary, size.limitMiB<<20).Program
 			p := kit.StartTCP(t, program, "--stream-memory", "auto")
 			c := &leaderClient{Client: p.Client(), leader: func() *kit.Process { return p }}
 			var keys []string

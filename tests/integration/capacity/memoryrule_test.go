@@ -22,11 +22,7 @@ type memoryLimit struct {
 
 // inCgroup returns a program that runs the server within the limit.
 func (l memoryLimit) inCgroup(t *testing.T) string {
-	program, err := inMemoryCgroup(t, kit.PlainBinary, l.bytes)
-	if err != nil {
-		kit.Missing(t, "a memory cgroup: "+err.Error())
-	}
-	return program
+	return kit.NeedContainers(t, kit.PlainBinary, l.bytes).Program
 }
 
 // start returns the servers, and a client of their leader.

@@ -39,10 +39,7 @@ type programRun struct {
 }
 
 func startProgramRun(t *testing.T, p clientProgram, binary, name string) *programRun {
-	limited, err := inMemoryCgroup(t, binary, p.containerMiB<<20)
-	if err != nil {
-		kit.Missing(t, "a memory cgroup: "+err.Error())
-	}
+	limited := kit.NeedContainers(t, binary, p.containerMiB<<20).Program
 	flags := []string{"--busy-reply-threshold", "60000"}
 	if p.onDisk {
 		flags = append(flags, "--stream-memory", "auto")
