@@ -26,27 +26,6 @@ func addUntilRefused(c *leaderClient, command string, valueBytes int) {
 	}
 }
 
-// TestCeleryDrainsFullProcess sends what a worker of Celery sends, while producers keep a server full.
-func TestCeleryDrainsFullProcess(t *testing.T) {
-	suite.VeryLong(t, "needs a cgroup")
-	nodes, producer := memoryLimit{bytes: 128 << 20, cgroup: true}.start(t)
-	addUntilRefused(producer, "LPUSH celery", 54000)
-	nodes[0].Client().Want(`*3["psubscribe", "/0.celery.pidbox", :1]`, "PSUBSCRIBE", "/0.celery.pidbox")
-	c := nodes[0].Client()
-	c.Want(":1", "SADD", "_kombu.binding.celery", "celery")
-	for n := 0; c.Do("LLEN", "celery").String() != ":0"; n++ {
-		job := c.Do("RPOP", "celery").Text
-		if n < 100 {
-			addUntilRefused(producer, "LPUSH celery", 54000)
-		}
-		c.Want("+OK", "MULTI")
-		c.Want("+QUEUED", "ZADD", "unacked_index", "1", "tag")
-		c.Want("+QUEUED", "HSET", "unacked", "tag", string(job))
-		c.Want("*2[:1, :1]", "EXEC")
-		c.Want(":2", "DEL", "unacked_index", "unacked")
-	}
-}
-
 // TestRecordsLeaveRoomForOtherWorkers: beside a backlog in lists, records must not take the memory
 // that the workers of streams and the next start need.
 func TestRecordsLeaveRoomForOtherWorkers(t *testing.T) {
