@@ -14,10 +14,10 @@ var knownFailures = map[string][]fault{
 	// sends the reply.
 	"batches-container": {lostJobs, killed, fewFinished},
 
-	// The server counts live bytes, so holes get it killed before it refuses a producer. A replay
-	// of the log can make the same holes again, and a cluster can stop taking writes.
+	// The server counts live bytes, so holes get it killed before it refuses a producer. Scripts
+	// fail before that. A replay can make the same holes again, and a cluster can stop taking writes.
 	"loop-holes":          {killed, fewFinished},
-	"bullmq-holes":        {killed, fewFinished, repeatedJobs},
+	"bullmq-holes":        {killed, fewFinished, repeatedJobs, failedJobs},
 	"workers-holes-nodes": {killed, fewFinished},
 
 	// Celery pops a job before it records it. If that write gets OOM, the job is lost and the worker

@@ -234,7 +234,7 @@ func answerOf(problem string) answer {
 	if problem == "" {
 		return accepted
 	}
-	for _, code := range []string{"OOM ", "EXECABORT ", "MISCONF ", "TRYAGAIN ", "LOADING "} {
+	for _, code := range []string{"OOM ", "EXECABORT ", "MISCONF ", "TRYAGAIN ", "LOADING ", "Script killed"} {
 		if strings.Contains(problem, code) {
 			return refused
 		}

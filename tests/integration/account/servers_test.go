@@ -52,6 +52,7 @@ func startServers(t *testing.T, p program, sc scene) *servers {
 	} else {
 		s.client = s.startServer(sc)
 	}
+	kit.Until(t, "the server takes writes", s.takesWrites)
 	if sc.limit == holes {
 		s.makeHoles(sc.mib << 20)
 	}
@@ -70,10 +71,8 @@ func (s *servers) startCluster(sc scene) {
 			s.client = s.connect(standalone)
 		}
 	}
-	ctx := s.t.Context()
 	kit.Until(s.t, "the cluster is whole", func() bool {
-		voters := strings.Count(s.nodes[0].Info(ctx, "replication").Val(), ",state=online,")
-		return voters == 2 && s.client.Del(ctx, "none").Err() == nil
+		return strings.Count(s.nodes[0].Info(s.t.Context(), "replication").Val(), ",state=online,") == 2
 	})
 }
 
@@ -145,11 +144,14 @@ func (s *servers) makeHoles(containerBytes int) {
 	send(keys[:len(keys)*70/100], "DEL")
 }
 
+// takesWrites probes with a write that needs no room. PING would not do, because a connection that
+// has got LOADING can get it for its next write too.
+func (s *servers) takesWrites() bool { return s.client.Del(s.t.Context(), "none").Err() == nil }
+
 // awaitReturn waits until a server that may have been killed answers again.
 func (s *servers) awaitReturn(deadline time.Time) {
-	ctx := s.t.Context()
-	for time.Now().Before(deadline) && s.client.Ping(ctx).Err() != nil {
-		kit.Pause(ctx, pollEvery)
+	for time.Now().Before(deadline) && !s.takesWrites() {
+		kit.Pause(s.t.Context(), pollEvery)
 	}
 }
 
