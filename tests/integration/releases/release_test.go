@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/tests/integration/internal/kit"
+	"github.com/streamd/streamd/tests/race"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -27,6 +28,9 @@ func TestReleaseData(t *testing.T) {
 	releases, err := filepath.Glob(filepath.Join(releasesDir, "*", digestsFile))
 	if err != nil || len(releases) == 0 {
 		t.Fatal("there is no data of any release", err)
+	}
+	if race.Enabled {
+		releases = releases[len(releases)-1:] // the quick run opens all, in a quarter of the time
 	}
 	for _, file := range releases {
 		dir := filepath.Dir(file)
