@@ -74,6 +74,8 @@ func (c *client) send(args []string) {
 
 // reply takes the reply to the last command, if it has come.
 func (c *client) reply() (v resp.Value, ok bool) {
+	c.node.ex.Lock() // another goroutine answers some commands, such as XIMPORT OPEN
+	defer c.node.ex.Unlock()
 	s := c.session
 	if len(s.W.Buf) == 0 {
 		return v, false
