@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/aof"
+	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/internal/journal"
 	"github.com/streamd/streamd/server/executor"
@@ -99,6 +100,11 @@ func newReplica(t *testing.T) (*rig, *group) {
 
 // newReplicaOf is newReplica with a group that is made from the usual one.
 func newReplicaOf(t *testing.T, of func(*group) journal.Group, more ...settings.Pair) (*rig, journal.Group) {
+	return newReplicaOn(t, nil, of, more...)
+}
+
+// newReplicaOn is newReplicaOf with a store of bundles, whose disk has rig.freeBytes.
+func newReplicaOn(t *testing.T, store *bundles.Store, of func(*group) journal.Group, more ...settings.Pair) (*rig, journal.Group) {
 	st, _, err := settings.Load("", nil, append([]settings.Pair{{Name: "enable-debug-command", Value: "yes"}, {Name: "cluster-hold-timeout", Value: "0"}}, more...))
 	if err != nil {
 		t.Fatal(err)
@@ -110,6 +116,7 @@ func newReplicaOf(t *testing.T, of func(*group) journal.Group, more ...settings.
 	r.ex = executortest.New(executor.Options{
 		Node: r.node, Replicated: true, Clock: r.time, MemoryLimit: func() int64 { return r.memory },
 		Exit: func() { r.exited = true }, Sooner: func() { r.sooner++ },
+		Bundles: store, FreeSpace: func() (int64, bool) { return r.freeBytes, store != nil },
 	})
 	g := of(&group{})
 	r.journal = g

@@ -39,6 +39,7 @@ type rig struct {
 	background func(func())
 	clients    map[string]*fake
 	order      []*fake
+	freeBytes  int64 // see newReplicaOn
 }
 
 // fake is a client: what it sends goes through a parser to Execute, what it is sent is read from its writer.
