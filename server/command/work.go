@@ -8,8 +8,8 @@ func (s *Spec) classify() {
 		s.Work = s.impliedWork()
 		return
 	}
-	s.Frees = s.Work.OnDisk(room.Critical) == room.Runs
-	s.MayDrain = s.Work.InMemory(room.Full) == room.Bounded
+	s.Frees = s.Work.OnDisk(room.Critical) != room.Stops
+	s.MayDrain = s.Work.InMemory(room.Full) == room.IfDrains
 	s.AtReserve = atReserve[s.Work]
 }
 

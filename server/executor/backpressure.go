@@ -15,7 +15,6 @@ import (
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/server/shard"
 )
 
 // backPressure is the part of the executor that delays or refuses commands that add data faster
@@ -84,46 +83,6 @@ func (b *backPressure) diskRefuses(m *machine.Machine) error {
 // refuses returns the error for any addition to a database of m, nil if memory and disk have room.
 func (b *backPressure) refuses(m *machine.Machine, db int) error {
 	return cmp.Or(b.diskRefuses(m), b.memory.MemoryRefuses(m, db))
-}
-
-// roomToAdd returns the error for a command with DenyOOM, nil if memory and disk have room for it.
-// spec describes the command of c, or a command that its script calls.
-func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
-	var err error
-	if b.space.MayRefuse(b.spill.Behind()) {
-		err = b.diskRefuses(c.shard.Machine)
-	}
-	if err == nil {
-		return b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
-	}
-	if !errors.Is(err, diskwatch.ErrReserve) {
-		return err
-	}
-	refused := func(q session.Queued) bool { return b.reserveRefuses(c, q.Spec.(*command.Spec)) }
-	acks := func(q session.Queued) bool { return q.Spec.(*command.Spec).Work == room.Acks }
-	exec := spec.Step == command.StepExec
-	// Only EXEC can tell whether a transaction acknowledges, so its commands are queued until then.
-	lends := c.s.Multi && spec == c.spec && room.Results.OnDisk(b.space.Stage()) == room.Runs &&
-		(!exec || slices.ContainsFunc(c.s.Queue, acks))
-	if !lends && (b.reserveRefuses(c, spec) || exec && slices.ContainsFunc(c.s.Queue, refused)) {
-		return err
-	}
-	return b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
-}
-
-// reserveRefuses reports whether the disk's reserve refuses a command of c. A script could go on to
-// add jobs, so its first write never counts as room.Records.
-func (b *backPressure) reserveRefuses(c *call, spec *command.Spec) bool {
-	work := spec.Work
-	if addsRecord(spec) && !c.s.Scripted && b.space.LendsToRecords() {
-		work = room.Records
-	}
-	return work.OnDisk(max(b.space.Stage(), room.Full)) == room.Stops
-}
-
-// takesLastRoom reports whether a write runs although the log of its shard refuses others.
-func takesLastRoom(spec *command.Spec, sh *shard.Shard) bool {
-	return spec.Flags&command.Write != 0 && spec.Work.OnDisk(room.Critical) == room.Runs && sh.HasLastRoom()
 }
 
 // admitEntries calls Spiller.Admit, and wakes the loop that calls Tick if the spiller has more

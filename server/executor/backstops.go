@@ -32,7 +32,7 @@ func (b *backPressure) mayRegister(names [][]byte, already int) bool {
 // subscriptions, names and prefixes do. cost is their CostBytes.
 func (b *backPressure) mayKeep(c *call, cost int) bool {
 	switch {
-	case c.spec.Work == room.Buffers && c.spec.Traits.Has(command.Subscriber):
+	case classOf(c.spec) == room.Subscriptions:
 		return b.mayRegister(c.args[1:], c.s.Subs.Count())
 	case c.spec.Cats&command.CatConnection != 0:
 		return cost <= fewBytes || b.registers(cost)

@@ -14,15 +14,8 @@ import (
 
 // Workers must be able to drain a full server, and must not get it killed while they do.
 
-// drains reports whether a command that lacks memory, as err says, runs all the same, because it
-// leads to less data. It overwrites c.op.
-func (b *backPressure) drains(c *call, err error) bool {
-	if b.lists.admits(c, err, b.memory, b.clock.uptime) {
-		return true
-	}
-	if c.s.Multi || c.spec.Work.InMemory(room.Full) != room.Bounded {
-		return false
-	}
+// drains is the check room.IfDrains. It overwrites c.op.
+func (b *backPressure) drains(c *call) bool {
 	c.op.Reset()
 	if _, err := c.spec.Parse(c.args, &c.op); err != nil || c.op.Err != nil {
 		return false

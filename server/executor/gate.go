@@ -163,7 +163,7 @@ func (ex *Executor) admit(c *call) error {
 	}
 	if flags&command.DenyOOM != 0 {
 		ex.space.Payment.Arrives(spec.Work)
-		if err := ex.pressure.roomToAdd(c, spec); err != nil && (!lacksMemory(err) || !ex.pressure.drains(c, err)) {
+		if err := ex.pressure.roomToAdd(c, spec); err != nil {
 			return err
 		}
 	}
@@ -176,7 +176,7 @@ func (ex *Executor) admit(c *call) error {
 		}
 	}
 	if flags&command.Write != 0 && !across || spec.Traits.Has(command.ChecksLog) && !ex.replicated {
-		if err := c.shard.Writable(); err != nil && !takesLastRoom(spec, c.shard) {
+		if err := c.shard.Writable(); err != nil && !passesFullLog(spec, c.shard) {
 			return err
 		}
 	}

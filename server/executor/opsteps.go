@@ -18,7 +18,7 @@ type opStep struct {
 	// beforePiece repeats the checks for each piece, because a condition that was true when the
 	// command arrived may have changed.
 	beforePiece func(ex *Executor, p *piecewise, op *machine.Op) error
-	// drains reports whether the op runs although memory is full. It decides room.Bounded.
+	// drains reports whether the op runs although memory is full. It decides room.IfDrains.
 	drains func(b *backPressure, m *machine.Machine, op *machine.Op) bool
 	// target returns the key in another database that the op writes to.
 	target func(op *machine.Op) (db int64, key []byte)

@@ -238,7 +238,7 @@ func (ex *Executor) mayGoOn(p *piecewise) (ready bool, err error) {
 		return false, errCutOff
 	}
 	switch err = p.shard.Writable(); {
-	case err == nil, takesLastRoom(p.spec, p.shard):
+	case err == nil, passesFullLog(p.spec, p.shard):
 		return ex.inStep(p) && !ex.pressure.delaysPiece(p.spec), nil
 	case p.shard.Overloaded():
 		return false, nil

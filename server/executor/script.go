@@ -318,7 +318,7 @@ func (r *runningScript) admit(args [][]byte) (*command.Spec, error) {
 	}
 	ex.space.Payment.Arrives(spec.Work)
 	if spec.Flags&command.DenyOOM != 0 && !r.allowOOM && !r.wrote {
-		if err := ex.pressure.roomToAdd(r.c, spec); err != nil && !movesJob(spec, err) {
+		if err := ex.pressure.roomToAdd(r.c, spec); err != nil {
 			ex.pressure.noteRefusal(spec, err)
 			return spec, err
 		}

@@ -1,8 +1,6 @@
 package executor
 
 import (
-	"errors"
-
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
@@ -31,12 +29,6 @@ func (g *scriptGrowth) note(spec *command.Spec) {
 		g.takesJob = g.takesJob || spec.Cats&command.CatList != 0
 	default:
 	}
-}
-
-// movesJob reports whether the first write of a script runs in spite of err. BullMQ's workers begin
-// with a move, and scriptGrowth bounds what follows. maxmemory refuses it, as in Redis.
-func movesJob(spec *command.Spec, err error) bool {
-	return spec.Work == room.Moves && lacksMemory(err) && !errors.Is(err, resp.ErrOOM)
 }
 
 // overfills reports whether the script has to be undone, now that its shard has so many bytes.

@@ -2,15 +2,15 @@ package mutants
 
 // budgets are mistakes in the model of memory and disk.
 func budgets() []mutant {
-	const table = "server/internal/room/work.go"
+	const table = "server/internal/room/decide.go"
 	return []mutant{
 		{
 			name: "workers cannot hand on results in a full server", pkg: "server/executor", test: "TestWorkersDrainAFullServer",
-			edits: []edit{{table, "Results:    {Full, never,", "Results:    {never, Full,"}},
+			edits: []edit{{table, "|| w == Results ||", "||"}},
 		},
 		{
 			name: "pending entries have no bound", pkg: "server/executor", test: "TestFullProcessBoundsPendingEntries",
-			edits: []edit{{table, "Deliveries: {Critical,", "Deliveries: {never,"}},
+			edits: []edit{{table, "Deliveries && s == Critical", "Deliveries && s == never"}},
 		},
 		{
 			name: "one small node limits its shard", pkg: "server/internal/room", test: "TestMajorityLimit",
@@ -18,7 +18,7 @@ func budgets() []mutant {
 		},
 		{
 			name: "unsent replies have no bound", pkg: "server/loop", test: "TestPipelinesWaitWhileMemoryIsTight",
-			edits: []edit{{table, "Replies:    {Tight, Critical,", "Replies:    {never, never,"}},
+			edits: []edit{{table, "Replies:  {Tight, Critical,", "Replies:  {never, never,"}},
 		},
 		{
 			name: "large results do not ask for memory", pkg: "server/executor", test: "TestLargeResultsAskForMemory",
@@ -34,15 +34,15 @@ func budgets() []mutant {
 		},
 		{
 			name: "dead letters have no bound", pkg: "server/executor", test: "TestLettersWaitForMemory",
-			edits: []edit{{table, "Letters:    {Overfull,", "Letters:    {never,"}},
+			edits: []edit{{table, "Letters:  {Overfull,", "Letters:  {never,"}},
 		},
 		{
 			name: "finished entries make no room", pkg: "server/executor", test: "TestSpareDataMakesRoom",
-			edits: []edit{{table, "Finished:   {never, Crowded,", "Finished:   {never, never,"}},
+			edits: []edit{{table, "Finished: {never, Crowded,", "Finished: {never, never,"}},
 		},
 		{
 			name: "workers cannot start at the disk's reserve", pkg: "server", test: "TestWorkersAtReserve",
-			edits: []edit{{table, "Starts:     {Full, never, Critical}", "Starts:     {Full, never, Full}"}},
+			edits: []edit{{table, "w != Additions &&", "w != Additions && w != Starts &&"}},
 		},
 		{
 			name: "the disk keeps no room for the next snapshot", pkg: "server/internal/room", test: "TestDiskBudget",

@@ -100,7 +100,7 @@ func (b Budget) OpBytes(used int64) int64 {
 	if b.DataBytes() == 0 {
 		return 0
 	}
-	return max(b.Above(rules[Letters].memoryBounds)-used, 1)
+	return max(b.Above(ownRules[Letters].memoryBounds)-used, 1)
 }
 
 // ErrorBytes returns the free bytes that the errors of workers may share.

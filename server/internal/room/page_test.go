@@ -24,7 +24,7 @@ func TestLimitsPage(t *testing.T) {
 	}
 	want := string(page)
 	for _, rows := range []table{
-		workTable(t), memoryStageTable(), containerTable(), allowanceTable(),
+		workTable(), memoryStageTable(), containerTable(), allowanceTable(),
 		diskRuleTable(), diskStageTable(),
 	} {
 		head, rest, found := strings.Cut(want, "\n| "+rows[0][0]+" |")
@@ -96,47 +96,6 @@ func sizeText(bytes int64) string {
 // leastWith returns the least size, in whole KiB, from which a condition holds, or else most.
 func leastWith(most int64, holds func(bytes int64) bool) int64 {
 	return int64(sort.Search(int(most>>10), func(kib int) bool { return holds(int64(kib) << 10) })) << 10
-}
-
-// workTexts describes the classes of Work to an operator.
-var workTexts = map[Work]string{
-	Reads:      "reads",
-	Buffers:    "commands that take memory, but write nothing to the log",
-	Additions:  "commands that add data",
-	Redrives:   "`XREDRIVE`",
-	Results:    "`XACKADD`",
-	Records:    "additions to strings, hashes and sets, for the [workers of lists](#workers-of-lists)",
-	Starts:     "`XGROUP CREATE` and `CREATECONSUMER`",
-	Moves:      "moves between lists",
-	Deliveries: "deliveries to a group's consumers",
-	Changes:    "other writes, which add little or nothing",
-	Acks:       "acknowledgements",
-	Deletions:  "deletions and trims",
-	Finished:   "keeping finished entries for `KEEP`",
-	History:    "keeping old events for `TRACE`",
-	OldLog:     "keeping the log until a regular snapshot, and for nodes that are behind",
-	Letters:    "dead letters, results of totals, and indexes of groups",
-	Replies:    "", // output has stages of its own, see allowanceTable and containerTable
-}
-
-func workTable(t *testing.T) table {
-	cell := func(s Stage) string {
-		if s == never {
-			return "never"
-		}
-		return "`" + s.String() + "`"
-	}
-	rows := table{{"work", "memory bounds it at", "memory stops it at", "the disk stops it at"}}
-	for w, r := range &rules {
-		text, known := workTexts[Work(w)]
-		if !known {
-			t.Errorf("workTexts lacks class %d", w)
-		}
-		if text != "" {
-			rows = append(rows, []string{text, cell(r.memoryBounds), cell(r.memoryStops), cell(r.diskStops)})
-		}
-	}
-	return rows
 }
 
 // budgetAt returns the budget of a process that has nothing but `used` bytes of entries.

@@ -1,7 +1,7 @@
 // Package room is the model of a server's memory and disk. It measures nothing and has no state.
 //
-// Measurements give a Stage and a budget: Process and Budget for the memory, Disk for the disk. The
-// table in work.go says what each class of Work may do in each stage. Package memwatch measures the
+// Measurements give a Stage and a budget: Process and Budget for the memory, Disk for the disk.
+// Decide says what each class of Work may do in each stage. Package memwatch measures the
 // memory and keeps the reservations; package diskwatch measures the disk.
 package room
 

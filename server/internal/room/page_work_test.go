@@ -1,0 +1,81 @@
+package room
+
+import (
+	"slices"
+	"strings"
+)
+
+// workTexts describes the classes of Work to an operator. Replies have stages of their own, see
+// allowanceTable and containerTable.
+var workTexts = [Replies]string{
+	Buffers:       "commands that take memory, but write no log",
+	Subscriptions: "subscriptions",
+	Additions:     "additions to streams and lists",
+	Redrives:      "`XREDRIVE`",
+	Results:       "`XACKADD`",
+	Records:       "additions to other types",
+	Starts:        "`XGROUP CREATE` and `CREATECONSUMER`",
+	Moves:         "moves between lists",
+	Deliveries:    "deliveries",
+	Changes:       "other writes",
+	Acks:          "acknowledgements",
+	Deletions:     "deletions and pops",
+	Finished:      "`KEEP`",
+	History:       "`TRACE`",
+	OldLog:        "keeping old log",
+	Letters:       "dead letters, totals and indexes",
+}
+
+func verdictText(v Verdict) string {
+	if v <= Stops {
+		return [...]string{"runs", "bounded", "stops"}[v]
+	}
+	var names []string
+	for i, name := range []string{"*drains*", "*lists*", "*acks*", "*no bundles*", "*last room*"} {
+		if v&(IfDrains<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " or ")
+}
+
+// callersText has the verdict for a plain command, and those for other callers where they differ.
+func callersText(w Work, s Stage, l Limit) string {
+	plain, queued, scripted := Decide(w, s, l, Plain), Decide(w, s, l, Transaction), Decide(w, s, l, Script)
+	text := verdictText(plain)
+	if queued != plain && queued == scripted {
+		return text + ", T and S " + verdictText(queued)
+	}
+	if queued != plain {
+		text += ", T " + verdictText(queued)
+	}
+	if scripted != plain && w != Subscriptions { // no script can subscribe
+		text += ", S " + verdictText(scripted)
+	}
+	return text
+}
+
+// workCell names each stage at which the verdicts change.
+func workCell(w Work, l Limit) string {
+	var changes []string
+	for s := Crowded; s < never; s++ {
+		if text := callersText(w, s, l); text != callersText(w, s-1, l) {
+			changes = append(changes, "`"+s.String()+"`: "+text)
+		}
+	}
+	return strings.Join(changes, "; ")
+}
+
+// workTable joins neighbouring classes that have the same rules.
+func workTable() table {
+	rows := table{{"work", "`maxmemory`", "container", "disk"}}
+	for w := Buffers; w < Replies; w++ {
+		row := []string{workTexts[w], workCell(w, MaxMemory), workCell(w, Container), workCell(w, DiskSpace)}
+		if last := rows[len(rows)-1]; slices.Equal(last[1:], row[1:]) {
+			last[0] += ", " + row[0]
+			continue
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
