@@ -2,6 +2,7 @@ package executor
 
 import (
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
@@ -109,6 +110,9 @@ func (h host) UsedMemory() int64 { return h.ex.memory.Used() }
 
 // MostMemory returns the limit for UsedMemory, 0 if there is none.
 func (h host) MostMemory() int64 { return h.ex.memory.Most() }
+
+// Memory gives the health checks the measurements that session.Host does not export.
+func (h host) Memory() *memwatch.Watch { return h.ex.Memory() }
 
 // Save writes a snapshot and returns when it is complete.
 func (h host) Save() error { return h.ex.saver.Save() }

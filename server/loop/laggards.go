@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 )
 
@@ -26,6 +27,8 @@ type laggards struct {
 	searched int64 // the Loop.turn of the last search for stalled readers
 	stalls   bool  // the last probe has found a reader for DropStalled
 	wanted   bool  // another goroutine has called DropStalled
+
+	stalled []memwatch.StalledReader // at the last probe; other goroutines must not read the connections
 }
 
 // lag is the progress of a laggard.
@@ -90,15 +93,28 @@ func (g *laggards) probe(now time.Time) {
 		c.lag.listed = c.owes()
 		return !c.lag.listed
 	})
+	g.stalled = g.stalled[:0]
 	for _, c := range g.list {
 		left, err := unacknowledged(c.fd)
 		if err == nil && left < c.lag.unacked {
 			c.lag.since = now
 		}
 		c.lag.unacked = left
+		if c.retainsMuch() && c.stalled(now) {
+			g.stalled = append(g.stalled, memwatch.StalledReader{
+				ID:        c.s.ID,
+				Pause:     now.Sub(c.lag.since),
+				Bytes:     int64(c.retainedBytes()),
+				Image:     c.readsImage(),
+				OwesWrite: c.owesWrite(),
+			})
+		}
 	}
-	g.stalls = slices.ContainsFunc(g.list, func(c *conn) bool { return c.givesWay(now) })
+	g.stalls = slices.ContainsFunc(g.stalled, func(r memwatch.StalledReader) bool { return !r.OwesWrite })
 }
+
+// Stalled implements memwatch.Readers.
+func (g *laggards) Stalled() []memwatch.StalledReader { return g.stalled }
 
 // dropGrowing disconnects the clients that back pressure does not stop: those with much output that
 // still grows, and stalled readers of an image.

@@ -269,3 +269,31 @@ func TestStalledWorkerCannotTakeTheLastMemory(t *testing.T) {
 	r.memory.Store(1 << 20)
 	x.untilGone("worker", "PING")
 }
+
+func TestFindingNamesStalledWorker(t *testing.T) {
+	r := newRig(t, 2, "appendfsync", "no")
+	x, worker := r.client(), r.client()
+	x.addEntries("s", 500, 4000)
+	x.want("+OK", "XGROUP", "CREATE", "s", "g", "0")
+	worker.want("+OK", "CLIENT", "SETNAME", `%s"`+strings.Repeat("n", 1000))
+	id := strings.TrimPrefix(worker.do("CLIENT ID"), ":")
+	worker.stall(strings.Fields("XREADGROUP GROUP g c STREAMS s >")...)
+	r.fillProcess(x)
+	checks := ""
+	for deadline := time.Now().Add(patience); !strings.Contains(checks, "`CLIENT KILL ID "+id+"`"); {
+		if time.Now().After(deadline) {
+			t.Fatalf("no finding names the worker: %s", checks)
+		}
+		checks = x.do("INFO checks")
+	}
+	for text, want := range map[string]bool{"%s": true, "xreadgroup": true, "popped": true, strings.Repeat("n", 64): false} {
+		if strings.Contains(checks, text) != want {
+			t.Errorf("want %v for %s in %s", want, text, checks)
+		}
+	}
+	x.want(":1", "CLIENT", "KILL", "ID", id)
+	x.untilInfo("connected_clients", 1)
+	if checks := x.do("INFO checks"); strings.Contains(checks, "CLIENT KILL") {
+		t.Errorf("after the kill: %s", checks)
+	}
+}

@@ -72,9 +72,10 @@ func (s *server) roomForDelayed() string {
 	return "stream-memory moves them to disk, but their ids, names and TTLs stay in memory: " + s.moreMemory()
 }
 
-// checkUsage names what fills the memory. Finished entries have their own check.
+// checkUsage names what fills the memory. Finished entries and stalled readers have their own
+// findings.
 func checkUsage(s *server, found report) {
-	if !s.nearlyFull() {
+	if !s.nearlyFull() || s.stalledReaders().bytes > s.Host.UsedMemory() {
 		return
 	}
 	u := s.usage()

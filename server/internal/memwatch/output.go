@@ -16,6 +16,17 @@ type Readers interface {
 	DropStalled() bool
 	// Dropping reports whether DropStalled has left its work to the goroutine that owns them.
 	Dropping() bool
+	// Stalled returns the stalled ones with much output, as of their last probe.
+	Stalled() []StalledReader
+}
+
+// StalledReader is a client that has stopped reading its replies.
+type StalledReader struct {
+	ID        int64 // of its session
+	Pause     time.Duration
+	Bytes     int64 // that its replies are known to retain
+	Image     bool  // a reply also retains an unknown amount of deleted data
+	OwesWrite bool  // a reply may have the only copy of removed data
 }
 
 // outputMemory tracks the replies that wait in connections.
@@ -56,6 +67,15 @@ func (w *Watch) WatchReaders(r Readers) {
 	}
 	collector.Await()
 	w.watchProcess(w.Used(), collector.ReadHeap())
+}
+
+// StalledReaders returns the stalled clients, and the live bytes that are not keys and values. Those
+// include all that the clients retain.
+func (w *Watch) StalledReaders() (list []StalledReader, otherBytes int64) {
+	for _, r := range w.output.readers {
+		list = append(list, r.Stalled()...)
+	}
+	return list, max(w.process.Live-w.process.Data, 0)
 }
 
 // ReadersDropped returns the memory of disconnected readers to the budget at once.

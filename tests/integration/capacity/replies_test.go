@@ -67,3 +67,39 @@ func TestStalledReadersInCgroup(t *testing.T) {
 	}
 	nodes[0].InLog("the server needs their memory")
 }
+
+func TestStatusNamesStalledWorker(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	const mib = 115
+	for _, read := range []string{"XREADGROUP GROUP g c STREAMS q >", "LPOP q 1000"} {
+		t.Run(strings.Fields(read)[0], func(t *testing.T) {
+			nodes, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t)
+			value := strings.Repeat("v", 1<<20/4)
+			if strings.HasPrefix(read, "LPOP") {
+				for range 4 * mib {
+					kit.MustInt(t, c.Do("RPUSH", "q", value))
+				}
+			} else {
+				c.Want("+OK", "XGROUP", "CREATE", "q", "g", "0", "MKSTREAM")
+				addKeyed(t, c.Client, mib)
+			}
+			worker := nodes[0].Client()
+			id := strconv.FormatInt(kit.MustInt(t, worker.Do("CLIENT", "ID")), 10)
+			worker.Send(strings.Fields(read)...)
+			kit.Must[int](t)(worker.Conn.Read(make([]byte, 1)))
+			c.Do("DEL", "q")
+			c.Want("+OK", "XGROUP", "CREATE", "q", "g", "0", "MKSTREAM")
+			c.Do("XGROUP", "CREATECONSUMER", "q", "g", "c")
+			for full := false; !full; {
+				full = c.Do("XADD", "q", "*", "v", value[:8000]).Err() != nil
+			}
+			checks := func() string { return string(c.Do("INFO", "checks").Text) }
+			kit.Until(t, "a finding names the worker", func() bool { return strings.Contains(checks(), "CLIENT KILL ID "+id) })
+			nodes[0].ToolSays(0, "is lost", "status")
+			kit.Equal(t, "advice to add workers", strings.Contains(checks(), "add workers"), false)
+			c.Want(":1", "CLIENT", "KILL", "ID", id)
+			kit.Until(t, "the memory is free", func() bool { return c.Do("SET", "k", "v").Err() == nil })
+			addKeyed(t, c.Client, mib/2)
+		})
+	}
+}
