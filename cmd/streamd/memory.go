@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/streamd/streamd/server/settings"
 )
 
 const (
@@ -57,6 +59,18 @@ func fitMemory(logger *slog.Logger) (limit func() int64, end func()) {
 	return maxCount.Load, func() {
 		close(stop)
 		<-stopped
+	}
+}
+
+// applyDisableTHP turns off transparent huge pages, unless disable-thp is no. To form a huge page,
+// the kernel refills memory that the heap has given back, and no budget sees that. Child processes
+// inherit the change, so tools that run the user's programs must not call it.
+func applyDisableTHP(st *settings.Settings, logger *slog.Logger) {
+	if value, _ := st.Get("disable-thp"); value == "no" {
+		return
+	}
+	if err := disableHugePages(); err != nil {
+		logger.Warn("cannot turn off transparent huge pages: if the kernel uses them, set GODEBUG=disablethp=1", "err", err)
 	}
 }
 

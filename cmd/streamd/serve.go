@@ -45,6 +45,7 @@ func serve(cmd *cobra.Command, args []string) error {
 	for _, w := range warnings {
 		logger.Warn(w)
 	}
+	applyDisableTHP(st, logger)
 	limit, endLimit := fitMemory(logger)
 	defer endLimit()
 	defer tuneCollector()()

@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // showListeners is a command that shows which process listens on which port.
@@ -20,4 +22,9 @@ func hideMemory() error {
 		return os.NewSyscallError("prctl", errno)
 	}
 	return nil
+}
+
+// disableHugePages turns off transparent huge pages for all threads of this process.
+func disableHugePages() error {
+	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0))
 }

@@ -13,3 +13,6 @@ func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true
 
 // hideMemory has an effect only on Linux.
 func hideMemory() error { return nil }
+
+// disableHugePages has an effect only on Linux.
+func disableHugePages() error { return nil }

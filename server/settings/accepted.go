@@ -69,7 +69,6 @@ func processRows() []Row {
 		either("syslog-enabled", "", "no"),
 		text("syslog-ident", "", "redis", AtStart),
 		choice("syslog-facility", "local0", AtStart, "user", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7"),
-		either("disable-thp", "", "yes"),
 		choice("oom-score-adj", "no", Always, "no", "yes", "relative", "absolute"),
 		{Name: "oom-score-adj-values", Kind: List, Default: "0 200 800"},
 		text("server-cpulist", "server_cpulist", "", AtStart),

@@ -144,6 +144,12 @@ func limitRows() []Row {
 	return []Row{
 		{Name: "maxmemory", Kind: Memory, Default: "0", Max: maxLong, Doc: "Bytes of keys and values beyond which commands that need more are refused with OOM; 0 no limit. Buffers of connections do not count; they have limits of their own. What was deleted is free at once, though the process holds its memory for a moment.", word: func(s *Settings) *atomic.Int64 { return &s.maxMemory }},
 		{Name: "maxmemory-policy", Kind: Choice, Default: "noeviction", Values: []string{"noeviction"}, Doc: "What happens at maxmemory. Nothing is ever evicted: writes are refused."},
+		{
+			Name: "disable-thp", Kind: Bool, Default: "yes", When: NextStart,
+			Doc: "Turns off Linux's transparent huge pages for the server's process. With them, the kernel refills " +
+				"memory that the server has given back, and may kill it before any write is refused. " +
+				"An embedded server ignores this setting.",
+		},
 		{Name: "proto-max-bulk-len", Kind: Memory, Default: "536870912", Min: 1 << 20, Max: maxLong, Doc: "Longest argument of a command in bytes."},
 		{Name: "client-query-buffer-limit", Kind: Memory, Default: "1073741824", Min: 1 << 20, Max: maxLong, Doc: "A client is closed when its unfinished input is larger.", word: func(s *Settings) *atomic.Int64 { return &s.queryBufferLimit }},
 		{Name: "busy-reply-threshold", Alias: "lua-time-limit", Kind: Int, Default: "5000", Max: maxLong, Doc: "Milliseconds after which a script is ended with an error: nobody else is served while it runs. 0 no limit.", word: func(s *Settings) *atomic.Int64 { return &s.scriptMillis }},
