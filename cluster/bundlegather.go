@@ -133,7 +133,7 @@ func (s *bundledShard) gather(ctx context.Context, g *gatherPass) error {
 	if len(lacking) > 0 {
 		began := time.Now()
 		n.logger.Info("fetching the bundles of a snapshot", "group", s.id, "lacking", len(lacking), "of", len(names))
-		err = s.fetchAll(ctx, g, lacking)
+		err = s.evictor.fetch(ctx, g, lacking)
 		n.logger.Info("fetched bundles", "group", s.id, "bundles", g.fetched.Load(), "bytes", g.bytes.Load(),
 			"took", time.Since(began).Round(time.Millisecond))
 	}

@@ -19,6 +19,7 @@ import (
 //
 //	bundlesend.go    a leader has a follower gather a snapshot's bundles, then sends the snapshot
 //	bundlegather.go  the follower's side of that
+//	bundleevict.go   a follower whose disk has no room for both its old bundles and the new ones
 //	bundlefetch.go   one file from any node that has it, also to replace a damaged one
 //	bundlelack.go    a replica that cannot apply an entry for want of a bundle
 //	bundlepace.go    a follower that is slower than its leader
@@ -47,6 +48,7 @@ type bundledShard struct {
 	log       *store.GroupLog
 	snapshots *store.Snapshots
 	transport *peer.Transport
+	evictor   evictor
 
 	moved    atomic.Uint64 // index of the note store.Moved, 0 without one
 	unhealed int64         // Node.unhealed at the last tendDamage; owned by exchangeAll
@@ -59,7 +61,7 @@ type bundledShard struct {
 
 	tidying, trimming, saving, recovering, yielding atomic.Bool // see chore
 
-	pinLock  chan struct{}                 // semaphore for changes of durable, incoming and the note store.Incoming
+	pinLock  chan struct{}                 // semaphore for changes of durable, incoming and their notes
 	durable  atomic.Pointer[pinnedBundles] // bundles of the newest snapshot
 	incoming atomic.Pointer[pinnedBundles] // bundles of a snapshot that a leader is about to send, or nil
 
@@ -79,6 +81,7 @@ type pinnedBundles struct {
 func (s *bundledShard) open(o group.Options) (*group.Group, error) {
 	n := s.node
 	s.files, s.pinLock, s.transfers = n.options.Bundles.Store, make(chan struct{}, 1), map[string]*catchUp{}
+	s.evictor.shard = s
 	moved, _, err := store.Moved.Load(n.options.FS, n.options.Dir, s.id)
 	if err != nil {
 		return nil, err
@@ -193,10 +196,12 @@ func (s *bundledShard) away() bool {
 // tidy releases the bundles and notes that the shard no longer needs.
 func (s *bundledShard) tidy(away bool) {
 	o, index := &s.node.options, s.durable.Load().index
+	s.pinLock <- struct{}{} // an eviction may be replacing the note
 	if moved := s.moved.Load(); moved > 0 && index > moved {
 		store.Moved.Remove(o.FS, o.Dir, s.id)
 		s.moved.Store(0)
 	}
+	<-s.pinLock
 	s.dropIncoming(index, away)
 	if away && s.hasData() && !s.damagedElsewhere() {
 		s.group.IfUnloaded(s.release)
@@ -226,7 +231,7 @@ func (s *bundledShard) release(committed uint64) {
 	if !s.away() || index == 0 {
 		return
 	}
-	if index > s.moved.Load() {
+	if index > s.moved.Load() || s.evictor.noted() {
 		if err := store.Moved.Save(n.options.FS, n.options.Dir, s.id, index, nil); err != nil {
 			n.fatal(fmt.Errorf("group %d: %w", s.id, err)) // the note may be on the disk or not
 			return

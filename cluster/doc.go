@@ -44,7 +44,7 @@
 // Each replica writes its own bundles, the files with old entries, as it applies the log. A
 // snapshot contains only their names. So a follower that needs a snapshot first fetches the bundles
 // that it lacks, outside Raft (bundles.go). The node pins the files that each group's newest
-// snapshot names.
+// snapshot names, unless it needs their room to catch up (bundleevict.go).
 //
 // A replica that cannot read a bundle drops its state, but goes on storing the log. So it still
 // counts for the majority while it is being repaired (group/lack.go).

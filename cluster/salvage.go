@@ -17,6 +17,7 @@ type Salvage struct {
 	Cluster string // its id
 	Shards  []SalvagedShard
 	Users   []string // as in facts.Users; nil if each node had its own
+	fs      aof.FS
 	nodes   []*store.OfflineNode
 	meta    *metaState
 }
@@ -26,7 +27,7 @@ type Salvage struct {
 type SalvagedShard struct {
 	Group  uint16
 	Slots  []facts.SlotRange
-	Copies []SalvagedCopy // the newest first: the one that would be elected
+	Copies []SalvagedCopy // the newest first, but those that await a snapshot last
 }
 
 // SalvagedCopy is what a node has of a shard.
@@ -44,7 +45,7 @@ type SalvagedCopy struct {
 
 // OpenSalvage examines directories of nodes that do not run. One with damage is refused, and so are those of several clusters.
 func OpenSalvage(fsys aof.FS, dirs ...string) (*Salvage, error) {
-	s := &Salvage{}
+	s := &Salvage{fs: fsys}
 	for _, dir := range dirs {
 		n, err := store.OpenOffline(fsys, dir)
 		if err != nil {
@@ -95,7 +96,7 @@ func (s *Salvage) combine() error {
 			copies[i].Stale = copies[i].undivided && s.meta.origin(p.Group).Phase == "" ||
 				!slices.Contains(p.Replicas, copies[i].Node)
 		}
-		s.Shards = append(s.Shards, SalvagedShard{Group: p.Group, Slots: p.Slots, Copies: copies})
+		s.Shards = append(s.Shards, SalvagedShard{Group: p.Group, Slots: p.Slots, Copies: awaitingLast(s.fs, p.Group, copies)})
 	}
 	if len(s.Shards) == 0 {
 		return errors.New("the cluster has no shards")
@@ -114,6 +115,19 @@ func copiesOf(id uint16, nodes []*store.OfflineNode) (list []SalvagedCopy) {
 		return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index))
 	})
 	return list
+}
+
+// awaitingLast moves the copies that have given up their bundles behind the whole ones.
+func awaitingLast(fsys aof.FS, group uint16, copies []SalvagedCopy) []SalvagedCopy {
+	var whole, partial []SalvagedCopy
+	for _, c := range copies {
+		if released, _ := store.Released(fsys, c.Dir, group); released {
+			partial = append(partial, c)
+		} else {
+			whole = append(whole, c)
+		}
+	}
+	return append(whole, partial...)
 }
 
 // Read builds the state of a copy.

@@ -195,8 +195,8 @@ func (g *Group) loadSnapshot(into journal.State) (at store.Position, index uint6
 	if err != nil || len(list) == 0 {
 		return store.Position{}, 0, err
 	}
-	if released := g.options.Released; released != nil && released(list[0].Index) {
-		return store.Position{}, 0, &Lack{&journal.LackError{Cause: ErrReleased}, list[0].Index + 1}
+	if err := g.checkReleased(list[0].Index); err != nil {
+		return store.Position{}, 0, err
 	}
 	_, r, err := g.snapshots.Open(list[0].ID)
 	if err != nil {
@@ -210,6 +210,14 @@ func (g *Group) loadSnapshot(into journal.State) (at store.Position, index uint6
 	return at, list[0].Index, lackAt(list[0].Index+1, into.Restore(r))
 }
 
+// checkReleased returns a Lack if the snapshot with this index has given up its bundles.
+func (g *Group) checkReleased(index uint64) error {
+	if released := g.options.Released; released != nil && released(index) {
+		return &Lack{&journal.LackError{Cause: ErrReleased}, index + 1}
+	}
+	return nil
+}
+
 // Restore implements raft.FSM. An error other than a Lack ends the process: Raft would go on
 // applying entries to whatever is there.
 func (f fsm) Restore(r io.ReadCloser) error {
@@ -221,6 +229,10 @@ func (f fsm) Restore(r io.ReadCloser) error {
 	// What was proposed and is still open may be in the snapshot or not.
 	g.proposals.doubt(g.proposals.last())
 	at, err := store.ReadPosition(r)
+	if err == nil {
+		g.noteSnapshot()
+		err = g.checkReleased(g.snapshotIndex.Load()) // it may have been released since Raft stored it
+	}
 	if err == nil {
 		err = g.host.Restore(func(into journal.State) error { return into.Restore(r) })
 	}

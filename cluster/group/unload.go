@@ -13,8 +13,9 @@ import "errors"
 // entries. It keeps the vote and the end of the log. The state then returns only with a newer
 // snapshot (lack.go).
 
-// ErrReleased is the cause of a Lack after a shard has come back to this node.
-var ErrReleased = errors.New("the shard's data was deleted when it moved away")
+// ErrReleased is the cause of a Lack after a shard has come back to this node, or after the node
+// has deleted the shard's bundles to make room for a leader's snapshot.
+var ErrReleased = errors.New("the shard's old data was deleted here, and the replica awaits a snapshot")
 
 // HasState reports whether the host has a state that KeepState could free.
 func (g *Group) HasState() bool { return !g.unloaded.Load() && (g.Applied() > 0 || g.Unsaved()) }

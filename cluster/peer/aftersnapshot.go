@@ -22,6 +22,9 @@ import "github.com/hashicorp/raft"
 // snapshot's request had a place in the queue, and still counts as unanswered.
 func (t *Transport) afterSnapshot(q *peerRequest, a raft.RPCResponse) {
 	m, ok := q.command.(*raft.InstallSnapshotRequest)
+	if ok {
+		t.snapshotEnded(m, a.Error)
+	}
 	if !ok || a.Error != nil || t.log == nil || m.LastLogIndex <= 1 {
 		return
 	}

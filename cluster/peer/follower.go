@@ -62,7 +62,20 @@ func (t *Transport) offer(m *raft.InstallSnapshotRequest, data io.Reader) raft.R
 	if f := t.follower.Load(); f != nil {
 		a.Error = (*f).Adopt(m, data)
 	}
+	t.snapshotEnded(m, a.Error)
 	return a
+}
+
+// snapshotEnded tells the follower if a leader's snapshot could not be stored.
+func (t *Transport) snapshotEnded(m *raft.InstallSnapshotRequest, err error) {
+	type listener interface {
+		SnapshotFailed(leader string, index uint64, err error)
+	}
+	if f := t.follower.Load(); f != nil && err != nil {
+		if l, ok := (*f).(listener); ok {
+			l.SnapshotFailed(string(m.ID), m.LastLogIndex, err)
+		}
+	}
 }
 
 // Offer sends a snapshot to a follower whose log has all its entries: see Follower.Adopt.

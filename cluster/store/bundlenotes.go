@@ -18,7 +18,9 @@ const (
 	// Incoming lists the bundles of a snapshot that a leader is about to send. They are kept over
 	// a restart, so that the transfer resumes.
 	Incoming Note = "incoming"
-	// Moved says that the shard was moved away, and that its snapshot has given up its bundles.
+	// Moved says that a snapshot has given up its bundles: the shard was moved away, or the replica
+	// needs their room to catch up. In the latter case the index of the awaited snapshot, u64,
+	// takes the place of the names.
 	Moved Note = "moved"
 
 	noteMagic = "STREAMDI"

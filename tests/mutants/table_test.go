@@ -261,6 +261,14 @@ func state() []mutant {
 				{"cluster/store/logstore.go", "empty && g.masked.Load() == index", "(empty || true) && g.masked.Load() == index"}},
 		},
 		{
+			name: "old bundles go before the note is durable", pkg: "tests/simulation", test: "TestObsoleteBundlesStayWithoutTheNote",
+			edits: []edit{{"cluster/bundleevict.go", "own.index, body); err != nil", "own.index, body); err != nil && false"}},
+		},
+		{
+			name: "old bundles go despite a damaged peer", pkg: "tests/simulation", test: "TestObsoleteBundlesStayForADamagedPeer",
+			edits: []edit{{"cluster/bundleevict.go", "damaged || other.Needs > 0 || confirmed", "confirmed"}},
+		},
+		{
 			name: "time begins anew with a leader", pkg: "server/executor", test: "TestNextLeaderKeepsTheTime",
 			edits: []edit{{"server/shard/replica.go", "s.lastMS = max(s.lastMS, s.Machine.LastMS())", "s.lastMS = 0"}},
 		},

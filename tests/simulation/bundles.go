@@ -43,6 +43,11 @@ func (n *node) freeSpace() (free int64, ok bool) {
 	return 1 << 40, true
 }
 
+func (p *process) scarce() bool {
+	limit := p.n.maxBundles.Load()
+	return p.ex.DiskScarce() || limit > 0 && p.bundles.Stats().Bundles >= limit
+}
+
 // bundleFiles returns the paths of the node's bundles, sorted.
 func (n *node) bundleFiles() (paths []string) {
 	dir := filepath.Join(dataDir, bundles.Folder)

@@ -45,6 +45,8 @@ type node struct {
 	first bool
 	// full makes its disk report no free space.
 	full atomic.Bool
+	// maxBundles is the number of bundles from which it has no room to fetch more; 0: no limit.
+	maxBundles atomic.Int64
 	// fetched counts the bytes that it has received as files.
 	fetched atomic.Int64
 
@@ -162,7 +164,7 @@ func (p *process) open() error {
 			}
 		},
 		Fresh:   func(shard int, at time.Time) { p.node.SetFresh(shard, at.UnixMilli()) },
-		Bundles: &cluster.BundleOptions{Store: p.bundles, Named: machine.SnapshotBundles, Full: p.ex.DiskFull, Scarce: p.ex.DiskScarce},
+		Bundles: &cluster.BundleOptions{Store: p.bundles, Named: machine.SnapshotBundles, Full: p.ex.DiskFull, Scarce: p.scarce},
 		Splits:  p.splitOptions(), Policies: p.ex.Policies,
 		Clock: clock, Fatal: p.fatal, Logger: p.n.c.logger(p.n.name),
 	})
