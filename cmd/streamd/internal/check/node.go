@@ -7,6 +7,7 @@ import (
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/cluster/store"
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
+	"github.com/streamd/streamd/cmd/streamd/internal/storage"
 )
 
 // ErrNodeDamage reports damage in the directory of a node. Its advice differs from that for a
@@ -36,6 +37,8 @@ func checkNode(w *cli.Printer, dir string, flags Options) error {
 		what := fmt.Sprintf("group %d, a shard", g.Group)
 		if g.Group == 0 {
 			what = "group 0, the members"
+		} else if index := storage.AwaitedSnapshot(dir, g.Group); index > 0 {
+			what += fmt.Sprintf(" that awaits a snapshot from its leader (index %d), and has given up its old bundles", index)
 		} else if gone, _ := store.Released(aof.OS(), dir, g.Group); gone {
 			what += " that has moved away"
 		}

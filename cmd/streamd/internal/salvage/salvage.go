@@ -100,7 +100,9 @@ func list(w io.Writer, s *cluster.Salvage) error {
 			continue
 		}
 		for _, c := range sh.Copies {
-			if c.Stale {
+			if index := storage.AwaitedSnapshot(c.Dir, sh.Group); index > 0 {
+				c.Dir += fmt.Sprintf(" (awaits a snapshot of entry %d, and lacks its old bundles: prefer another node or a backup)", index)
+			} else if c.Stale {
 				c.Dir += " (stale: a backup may be newer)"
 			}
 			_, _ = fmt.Fprintf(t, "shard %d\tterm %d\tentry %d\tnode %s\t%s\n", sh.Group, c.Term, c.Index, c.Node, c.Dir)
