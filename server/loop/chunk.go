@@ -28,7 +28,7 @@ type chunk struct {
 	sent          int
 	free          int            // out[:free] may be sent
 	releasePoints []releasePoint // for out[free:], in order
-	later         []part         // rest of a reply, to be sent after out
+	later         []part         // rest of a reply, to be sent after out; its last part comes first
 	laterText     int            // size of the text in the field later, in bytes
 	// laterKeeps estimates the bytes of memory, besides text, that the field later keeps in use.
 	laterKeeps int

@@ -22,11 +22,11 @@ type part struct {
 	text []byte
 }
 
-// split leaves in w what stands before its first gap and returns what follows.
+// split leaves in w what stands before its first gap and returns what follows, last part first.
 func split(w *resp.Writer) (later []part) {
-	later = make([]part, len(w.Gaps))
-	for i, gap := range slices.Backward(w.Gaps) {
-		later[i] = part{gap, bytes.Clone(w.Buf[gap.At:])}
+	later = make([]part, 0, len(w.Gaps)+1) // nextPiece may add one
+	for _, gap := range slices.Backward(w.Gaps) {
+		later = append(later, part{gap, bytes.Clone(w.Buf[gap.At:])})
 		w.Buf = w.Buf[:gap.At]
 	}
 	w.Gaps = nil
@@ -82,7 +82,7 @@ func (l *Loop) goOn() {
 func (c *conn) nextPiece() int {
 	cost := 1
 	if len(c.later) > 0 {
-		cost = costs(c.later[0].gap.Rest)
+		cost = costs(c.later[len(c.later)-1].gap.Rest)
 	}
 	w := resp.Writer{Buf: c.l.outBuffer(), Piece: c.l.output.limit(pieceBytes)}
 	size := max(w.Piece/cost, 1)
@@ -90,7 +90,7 @@ func (c *conn) nextPiece() int {
 		w.Buf = make([]byte, 0, keepOut) // what grows gets more, and could not be used again
 	}
 	for len(c.later) > 0 && w.Len() < size && len(w.Gaps) == 0 {
-		at := &c.later[0]
+		at := &c.later[len(c.later)-1]
 		w.RESP3 = at.gap.RESP3
 		if more, err := c.appendRest(at.gap.Rest, &w, size-w.Len()); c.loads {
 			break
@@ -103,14 +103,14 @@ func (c *conn) nextPiece() int {
 		w.Raw(at.text)
 		c.laterText -= len(at.text)
 		*at = part{} // lets go of the image
-		c.later = c.later[1:]
+		c.later = c.later[:len(c.later)-1]
 	}
 	if len(w.Gaps) > 0 { // a large text, which is not copied
 		inner := split(&w)
 		for i := range inner {
 			c.laterText += len(inner[i].text)
 		}
-		c.later = append(inner, c.later...)
+		c.later = append(c.later, inner...)
 	}
 	c.out, c.sent, c.free = w.Buf, 0, len(w.Buf)
 	c.made += int64(len(w.Buf))
