@@ -35,10 +35,8 @@ func (w *Writer) PutOff(rest Rest) { w.Gaps = append(w.Gaps, Gap{len(w.Buf), res
 
 // moveGaps follows bytes that move: those behind m, by n.
 func (w *Writer) moveGaps(m, n int) {
-	for i := range w.Gaps {
-		if w.Gaps[i].At > m {
-			w.Gaps[i].At += n
-		}
+	for i := len(w.Gaps) - 1; i >= 0 && w.Gaps[i].At > m; i-- {
+		w.Gaps[i].At += n
 	}
 }
 
@@ -53,10 +51,13 @@ func (w *Writer) dropGaps(n int) {
 // smallBytes is what is not worth a gap.
 const smallBytes = 4 << 10
 
+// lentBytes is the size from which a gap takes less memory than a copy.
+const lentBytes = 128
+
 // BulkLater is Bulk for bytes that nobody will change: they are put off where Bulk would make the reply too large. It tells
 // whether they were.
 func (w *Writer) BulkLater(b []byte) bool {
-	if len(b) < smallBytes || len(b) < w.Room() {
+	if len(b) < lentBytes || len(b) < w.Room() || len(b) < smallBytes && !w.Lends {
 		w.Bulk(b)
 		return false
 	}

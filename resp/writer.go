@@ -22,6 +22,8 @@ type Writer struct {
 	Piece int
 	// Gaps are the places in Buf where parts of replies are missing, in order.
 	Gaps []Gap
+	// Lends makes BulkLater put off short texts too, which saves memory and costs time.
+	Lends bool
 
 	from int // where the reply under way begins
 }

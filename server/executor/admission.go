@@ -7,7 +7,9 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/diskwatch"
+	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
+	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
@@ -26,18 +28,30 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 			return err
 		}
 	}
-	err := b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
+	err := b.memoryRefuses(c.shard.Machine, c.s.DB)
 	if err == nil {
 		return nil
 	}
 	stage, limit := room.Full, room.Container
-	if errors.Is(err, resp.ErrOOM) {
+	switch {
+	case errors.Is(err, resp.ErrOOM):
 		limit = room.MaxMemory
+	case errors.Is(err, memwatch.ErrPagesFull):
+		limit = room.Pages
+		stage = memwatch.PagesStage(b.memory)
 	}
 	if b.passes(c, spec, stage, limit) {
 		return nil
 	}
 	return err
+}
+
+// memoryRefuses is Watch.MemoryRefuses, or its answer at the beginning of the running transaction.
+func (b *backPressure) memoryRefuses(m *machine.Machine, db int) error {
+	if b.scripts.sampled {
+		return b.scripts.refusal
+	}
+	return b.memory.MemoryRefuses(m, db)
 }
 
 // passes reports whether a command, or each command of an EXEC, runs although a limit is reached.

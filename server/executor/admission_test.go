@@ -12,6 +12,7 @@ import (
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/internal/journal"
+	"github.com/streamd/streamd/server/internal/collector"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/admission.txt")
@@ -68,6 +69,7 @@ func admissionColumns() []admissionColumn {
 		{"85%", single, func(r *rig) { r.fillContainer(85) }},
 		{"87%", single, func(r *rig) { r.fillContainer(87) }},
 		{"91%", single, func(r *rig) { r.fillContainer(91) }},
+		{"holes", single, (*rig).fillWithHoles},
 		{"disk:full", newLeaderWithDisk, func(r *rig) { r.leaveFree(100 << 20) }},
 		{"overfull", newLeaderWithDisk, func(r *rig) { r.leaveFree(10 << 20) }},
 		{"critical", single, (*rig).fillLog},
@@ -82,6 +84,22 @@ func (r *rig) fillContainer(percent int64) {
 	r.memory = containerBytes
 	r.locked(func() { r.ex.Memory().CountBundles(containerBytes / 100 * percent) })
 	runtime.GC()
+	r.tick(1100)
+}
+
+// fillWithHoles leaves a heap whose pages take 92 % of the container, although few bytes are live.
+func (r *rig) fillWithHoles() {
+	values := make([][]byte, 100_000)
+	for i := range values {
+		values[i] = make([]byte, 2048)
+	}
+	for i := range values {
+		values[i] = values[i/4*4]
+	}
+	r.t.Cleanup(func() { runtime.KeepAlive(values) })
+	runtime.GC()
+	runtime.GC() // empties the pools
+	r.memory = collector.ReadProcess().InUse * 100 / 92
 	r.tick(1100)
 }
 

@@ -28,6 +28,7 @@ type backPressure struct {
 	space      *diskwatch.Watch
 	shedding   *shedding
 	lists      listBacklog
+	scripts    scriptBounds
 	sooner     func()       // see Options.Sooner
 	background func(func()) // see Options.Background
 }
@@ -48,7 +49,7 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 		cost = max(cost, scriptedBytes)
 	}
 	// The gate has not checked the memory for scripts, which cannot wait once they run.
-	if cost >= scriptedBytes && b.memory.MemoryRefuses(c.shard.Machine, c.s.DB) != nil && b.awaitsMemory(c) {
+	if cost >= scriptedBytes && b.awaitsMemory(c, b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)) {
 		return true
 	}
 	if b.admitEntries(cost) {
@@ -58,12 +59,16 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 	return true
 }
 
-// awaitsMemory parks a command that lacks memory, unless waiting frees none.
-func (b *backPressure) awaitsMemory(c *call) bool {
-	if b.host.Stopping() {
+// awaitsMemory parks a command whose error says that it lacks memory, unless waiting frees none.
+func (b *backPressure) awaitsMemory(c *call, err error) bool {
+	fragmented := errors.Is(err, memwatch.ErrPagesFull)
+	if !fragmented && !lacksMemory(err) || b.host.Stopping() {
 		return false
 	}
 	moves := b.spill.Active() && b.spill.MakeRoom()
+	if fragmented && !moves { // holes must not delete history
+		return false
+	}
 	returns := moves || b.memory.AwaitsReaders() || b.memory.SnapshotFills(b.clock.uptime)
 	if !returns && !b.shedding.makeRoom() && !b.memory.Remeasures() {
 		return false
@@ -72,6 +77,7 @@ func (b *backPressure) awaitsMemory(c *call) bool {
 	return true
 }
 
+// lacksMemory reports whether err says that too many bytes are live.
 func lacksMemory(err error) bool {
 	return errors.Is(err, resp.ErrOOM) || errors.Is(err, memwatch.ErrProcessFull) || errors.Is(err, memwatch.ErrMajorityFull)
 }
@@ -82,7 +88,7 @@ func (b *backPressure) diskRefuses(m *machine.Machine) error {
 
 // refuses returns the error for any addition to a database of m, nil if memory and disk have room.
 func (b *backPressure) refuses(m *machine.Machine, db int) error {
-	return cmp.Or(b.diskRefuses(m), b.memory.MemoryRefuses(m, db))
+	return cmp.Or(b.diskRefuses(m), b.memoryRefuses(m, db))
 }
 
 // admitEntries calls Spiller.Admit, and wakes the loop that calls Tick if the spiller has more

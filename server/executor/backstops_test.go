@@ -82,50 +82,6 @@ func TestCachesGiveWay(t *testing.T) {
 	r.talk("b: EVALSHA " + loaded + " 0\nb< :7")
 }
 
-// execMixed runs a transaction with many reads of two sizes and a counter, and returns its replies.
-func execMixed(t *testing.T, piece int, memory int64) []resp.Value {
-	r := newRig(t)
-	a := r.client("a")
-	a.repeat(1, "MSET", "short", strings.Repeat("s", 3000), "long", strings.Repeat("l", 5000))
-	a.repeat(1, "MULTI")
-	for range 1000 {
-		a.send([]byte("GET short\r\nINCR n\r\nGET long\r\nGET n\r\n"))
-	}
-	a.heard()
-	r.memory = memory
-	a.s.W.Piece = piece
-	r.say("a", "EXEC")
-	if piece > 0 && a.s.W.Len() > 2<<20 {
-		t.Errorf("the buffer has %d bytes", a.s.W.Len())
-	}
-	var whole resp.Joined
-	var w resp.Writer
-	whole.Take(&a.s.W, 0)
-	whole.WriteTo(&w)
-	reply, err := resp.NewReader(strings.NewReader(string(w.Buf))).Read()
-	if err != nil || len(reply.Elems) != 4000 {
-		t.Fatalf("%d replies, %v", len(reply.Elems), err)
-	}
-	return reply.Elems
-}
-
-func TestReadsOfATransactionGiveWay(t *testing.T) {
-	want := execMixed(t, 0, 0)
-	for memory, refuses := range map[int64]bool{0: false, 1 << 20: true} {
-		refused := 0
-		for i, got := range execMixed(t, 48<<10, memory) {
-			if i%2 == 0 && strings.HasPrefix(got.String(), "-OOM") {
-				refused++
-			} else if got.String() != want[i].String() {
-				t.Fatalf("in %d bytes: reply %d is %.100s", memory, i, got)
-			}
-		}
-		if (refused > 1000) != refuses || !refuses && refused > 0 {
-			t.Errorf("in %d bytes: %d reads were refused", memory, refused)
-		}
-	}
-}
-
 func TestScriptThatOverfillsIsUndone(t *testing.T) {
 	ballast := make([]byte, 16<<20) // leaves keys and values no room below the stage Critical
 	runtime.GC()

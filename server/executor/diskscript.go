@@ -44,11 +44,7 @@ func (d *diskReads) eachOp(r *dryRun, op *machine.Op, visit func() bool) {
 	db := r.db
 	for _, q := range r.commands {
 		spec := q.Spec.(*command.Spec)
-		if spec.Traits.Has(command.Selects) {
-			if n, ok := resp.ParseInt(q.Args[1]); ok && n >= 0 && n < int64(r.shard.Machine.Databases()) {
-				db = int(n)
-			}
-		}
+		db = selected(q, db, r.shard.Machine)
 		if spec.Parse == nil || spec.Session != nil || len(d.host.Shards()) > 1 && len(spec.Keys) == 0 {
 			continue
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/streamd/streamd/server/session"
 )
 
-// errExecReply stands in the reply of a transaction for a read. It is short, because there may be
+// errExecReply stands in the reply of a read-only transaction. It is short, because there may be
 // many.
 const errExecReply resp.Error = "OOM no memory for this reply: use smaller transactions."
 
@@ -22,16 +22,18 @@ const (
 	minExecChunk   = 1 << 20
 	// gapBytes is what an image is taken to need.
 	gapBytes = 1 << 10
+	// cutBytes is about what it takes to cut the text at a gap.
+	cutBytes = 128
 )
 
-// execReply keeps the reply of a transaction within the memory of the process. A transaction cannot
-// be undone, so its writes all run, and its reads give way.
+// execReply keeps the reply of a transaction within the memory of the process. Reads give way only if
+// the transaction writes nothing; for the others see execRoom.
 type execReply struct {
 	w      *resp.Writer
 	memory *memwatch.Watch
 
-	commands     int // still to come
-	commandBytes int // memory that is kept for each of them
+	commands int // still to come
+	writes   bool
 
 	from, fromGap int // where the bytes and gaps begin that no chunk has
 	last, lastGap int // where those of the next command begin
@@ -41,12 +43,13 @@ type execReply struct {
 
 // newExecReply begins the reply to the queue of s.
 func newExecReply(s *session.Session, memory *memwatch.Watch) execReply {
-	r := execReply{w: &s.W, memory: memory, commands: len(s.Queue), commandBytes: len(errExecReply)}
-	if command.Flags(s.QueueFlags)&command.Write != 0 {
-		r.commandBytes += 2 * s.QueueBytes / len(s.Queue) // in the data, and in the log
-	}
-	return r
+	writes := command.Flags(s.QueueFlags)&command.Write != 0
+	return execReply{w: &s.W, memory: memory, commands: len(s.Queue), writes: writes}
 }
+
+// mayLend reports whether a command of a large transaction gets resp.Writer.Lends. The copy of a
+// value could not use the hole that its deletion leaves.
+func mayLend(spec *command.Spec) bool { return spec.Cats&(command.CatString|command.CatHash) != 0 }
 
 // begin writes the head of the reply.
 func (r *execReply) begin() {
@@ -78,11 +81,22 @@ func (r *execReply) keep(spec *command.Spec) (kept bool) {
 // makeRoom prepares the reply for more bytes, or notes that the process has no memory for them.
 func (r *execReply) makeRoom() {
 	buffered := r.w.Len() - r.from
-	if r.w.Piece > 0 && int64(buffered) >= max(r.memory.OwnBudget().Limit/execChunkShare, minExecChunk) {
+	mostlyText := buffered > (len(r.w.Gaps)-r.fromGap)*cutBytes
+	if r.w.Piece > 0 && mostlyText && int64(buffered) >= max(r.memory.OwnBudget().Limit/execChunkShare, minExecChunk) {
 		r.cutChunk()
 	}
-	if !r.full {
-		r.full = r.memory.Ask(room.Copies, int64(r.w.Len()/4*5+minExecChunk+r.commands*r.commandBytes)) != room.Granted
+	switch {
+	case r.writes:
+		r.memory.Ask(room.Copies, int64(r.w.Len()/4*5+minExecChunk)) // collects what the writes have freed
+	case !r.full:
+		r.full = r.memory.Ask(room.Copies, int64(r.w.Len()/4*5+minExecChunk+r.commands*len(errExecReply))) != room.Granted
+	}
+}
+
+// end collects the queue if the connection needs its memory to send the gaps.
+func (r *execReply) end() {
+	if size := int64(len(r.w.Gaps) * cutBytes); size > room.BackstopBytes {
+		r.memory.Ask(room.Copies, size)
 	}
 }
 

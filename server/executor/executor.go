@@ -126,6 +126,7 @@ type Executor struct {
 	syncs       *rdbsync.Sender
 	departures  migrate.Departures
 	disk        diskReads
+	execRoom    execRoom
 	pressure    backPressure
 	shedding    shedding
 	timed       timedWork

@@ -100,7 +100,7 @@ func (ex *Executor) turnAway(c *call, err error) Outcome {
 	case err == errAwaitsLevel:
 		ex.tasks.waitForTick(c)
 		return Again
-	case lacksMemory(err) && !ex.loading && ex.pressure.awaitsMemory(c):
+	case !ex.loading && ex.pressure.awaitsMemory(c, err):
 		return Again
 	case ex.pressure.awaitsDisk(c, err):
 		return Again

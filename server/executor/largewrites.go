@@ -72,24 +72,6 @@ func ownsInput(inputBytes int, op *machine.Op) bool {
 	return inputBytes > 0 && op.Kind.Has(machine.KeepsInput) && len(op.Args) > 0 && 2*len(op.Args[0]) > inputBytes
 }
 
-// roomToExec is admitLarge for the queue of a transaction.
-func roomToExec(ex *Executor, c *call) error {
-	s := c.s
-	flags := command.Flags(s.QueueFlags)
-	if s.QueueBytes < largeWrite || flags&command.Write == 0 || s.MultiDirty || s.WatchDirty {
-		return nil
-	}
-	size := 0
-	for _, q := range s.Queue {
-		size += textBytes(q.Args)
-	}
-	if err := roomForCopies(ex, c, size, unstagedCopies(c, flags)); err != nil {
-		return err
-	}
-	c.shard.Expect(size)
-	return nil
-}
-
 // roomToWrite is admitLarge for a command of a script, which cannot wait.
 func (r *runningScript) roomToWrite(spec *command.Spec, args [][]byte) error {
 	size := textBytes(args)

@@ -21,7 +21,7 @@ func (ex *Executor) runStep(c *call) Outcome {
 		s.Multi = true
 		s.W.OK()
 	case command.StepExec:
-		if err := roomToExec(ex, c); err != nil {
+		if err := ex.execRoom.admit(c); err != nil {
 			return turnAwayLarge(ex, c, err)
 		}
 		if ex.disk.anyBundles() {
@@ -116,6 +116,10 @@ func (ex *Executor) exec(c *call) {
 	queue, room := s.Queue, s.QueueRoom
 	tx := transaction{c.shard.FrameBytes(), c.shard.MaxCommand() - s.QueueBytes}
 	reply := newExecReply(s, ex.memory)
+	lends := ex.execRoom.lends
+	if command.Flags(s.QueueFlags)&command.NoScript != 0 && !dirty && !watched { // scripts have that flag
+		ex.pressure.scripts.sample(c)
+	}
 	ex.discard(s)
 	switch {
 	case dirty:
@@ -143,6 +147,7 @@ func (ex *Executor) exec(c *call) {
 				continue
 			}
 		}
+		s.W.Lends = lends && mayLend(c.spec)
 		ex.runTimed(c, shard.CostBytes(q.Args))
 		if !reply.keep(c.spec) {
 			ex.node.Stats.Error(s.W.LastError.Code())
@@ -151,10 +156,15 @@ func (ex *Executor) exec(c *call) {
 	c.spec, c.args = spec, args
 	s.W.Failed = failures // the errors are counted already, and do not make EXEC fail
 	s.Deny = false
+	s.W.Lends = false
+	ex.pressure.scripts.sampled = false
 	ex.end(c)
 	if room != nil && len(s.W.Gaps) == 0 { // a reply that goes on may still need its arguments
 		room.Reset()
 		ex.queueRooms.give(room, 0)
+	}
+	if lends {
+		reply.end()
 	}
 	ex.saver.StartScheduled()
 }

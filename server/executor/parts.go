@@ -107,8 +107,9 @@ func (ex *Executor) makeDiskParts() {
 	ex.memory.AlsoRefuse(ex.pressure.diskRefuses) // for the programs that ask the Watch
 	ex.pressure = backPressure{
 		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory, space: ex.space, shedding: &ex.shedding,
-		sooner: o.Sooner, background: o.Background,
+		sooner: o.Sooner, background: o.Background, scripts: scriptBounds{memory: ex.memory, clock: clock},
 	}
+	ex.execRoom = execRoom{ex: ex, small: make([]bool, len(ex.table.Specs()))}
 	ex.disk = diskReads{
 		host: h, node: node, clock: clock, logger: o.Logger, workers: ex.workers,
 		tasks: &ex.tasks, parked: &ex.parked, turns: &ex.turns, sooner: o.Sooner,

@@ -111,7 +111,6 @@ func (ex *Executor) eval(c *call) {
 	r.c, r.allowOOM, r.wrote = c, sc.Flags&script.AllowOOM != 0, false
 	r.changed = false
 	r.run.LogBytes = 0
-	r.grantedLog = 0
 	r.readOnly = spec.Flags&command.ReadOnly != 0 || sc.Flags&script.NoWrites != 0
 	r.tried = admittedAsRead(spec) && sc.Flags&script.NoWrites == 0
 	alone, deny, db, fieldsets := !ex.inExec, s.Deny, s.DB, s.Fieldsets
@@ -122,7 +121,7 @@ func (ex *Executor) eval(c *call) {
 	s.Deny, s.Scripted = true, true
 	r.begin()
 	r.run.Keys, r.run.Args, r.run.Limit = args[3:3+keys], args[3+keys:], ex.node.Settings.ScriptLimit()
-	r.run.MaxBytes, r.run.MaxHeapBytes = ex.memory.ScriptRoom()
+	ex.pressure.scripts.limit(r)
 	if ex.replicated {
 		r.slots.begin(sc.Name(), r.run.Keys)
 	}
@@ -131,12 +130,7 @@ func (ex *Executor) eval(c *call) {
 	ended := ex.node.Scripts.Run(sc, &r.run, &r.output)
 	s.W, r.output = r.output, resp.Writer{}
 	r.run.Keys, r.run.Args, r.run.Replies = nil, nil, nil
-	if !ended && r.changed && r.growth.overfills(c.shard.Machine.SizeBytes(), ex.memory) {
-		ended = true
-		s.W.Rewind(replyAt)
-		s.W.Error(errScriptGrows)
-		ex.node.Stats.Error(s.W.LastError.Code())
-	}
+	ended = ended || r.changed && r.overfills(replyAt)
 	r.end(ended)
 	if r.changed && !ended {
 		unquoteOOM(&s.W, replyAt)
@@ -152,6 +146,19 @@ func (ex *Executor) eval(c *call) {
 		ex.end(c)
 	}
 	c.spec, c.args = spec, args
+}
+
+// overfills reports whether the finished script has to be undone for its memory. If so, it replaces
+// the reply, which begins at replyAt.
+func (r *runningScript) overfills(replyAt int) bool {
+	w, grown := &r.c.s.W, r.c.shard.Machine.SizeBytes()-r.growth.before
+	err := r.ex.pressure.scripts.undoes(r.growth.role, grown, int64(w.Len()-replyAt))
+	if err != nil {
+		w.Rewind(replyAt)
+		w.Error(err)
+		r.ex.node.Stats.Error(w.LastError.Code())
+	}
+	return err != nil
 }
 
 // unquoteOOM removes the invitation to retry from the last reply, which begins at replyAt, if that
@@ -276,7 +283,7 @@ func (r *runningScript) call(args [][]byte) {
 		r.mayGoOn()
 	} else if spec.Flags&command.Write != 0 || spec.Traits.Has(command.Publishes) {
 		r.changed = true
-		r.growth.note(spec)
+		r.growth.note(c)
 	}
 	ex.node.Stats.Calls(spec.ID, 1, took, failed)
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {

@@ -1,11 +1,14 @@
 package executor
 
 import (
+	"time"
+
 	"github.com/streamd/streamd/internal/oom"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
+	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/script"
 )
 
@@ -13,27 +16,109 @@ import (
 const errScriptGrows resp.Error = "OOM the script was undone, because it adds data while the process takes nearly all " +
 	"memory of its container or machine." + oom.Quote
 
+// errScriptInExec answers a script that was undone to save the process. It does not invite a retry,
+// because other commands of the transaction have run.
+const errScriptInExec resp.Error = "OOM the script was undone, because its transaction has taken all memory: " +
+	"use smaller transactions."
+
 // scriptGrowth notes what a script adds to keys and values. Once a script has written, maxmemory no
 // longer refuses its commands, so only their sum can be judged.
 type scriptGrowth struct {
-	before   int64 // bytes of the shard
-	takesJob bool  // the script has taken from a list, or from a group
+	before  int64 // bytes of the shard
+	role    room.Role
+	removed bool // the script has deleted something, such as a lock
 }
 
-// note counts a write of the script.
-func (g *scriptGrowth) note(spec *command.Spec) {
-	switch spec.Work {
-	case room.Moves, room.Deliveries, room.Acks, room.Results:
-		g.takesJob = true
-	case room.Deletions:
-		g.takesJob = g.takesJob || spec.Cats&command.CatList != 0
-	default:
+// note counts a write of the script. Its first command on a list or a group decides its role.
+func (g *scriptGrowth) note(c *call) {
+	if g.role != room.NoJob {
+		return
+	}
+	work, cats := c.spec.Work, c.spec.Cats
+	switch {
+	case work == room.Acks, work == room.Results, work == room.Deletions && c.op.Kind == machine.ListRemove:
+		g.role = room.FinishesJob
+	case work == room.Moves, work == room.Deliveries, work == room.Deletions && cats&command.CatList != 0:
+		g.role = room.TakesJob
+		if g.removed {
+			g.role = room.FinishesJob
+		}
+	case work == room.Deletions && cats&command.CatSortedSet == 0: // delayed jobs leave one before they are taken
+		g.removed = true
 	}
 }
 
-// overfills reports whether the script has to be undone, now that its shard has so many bytes.
-func (g *scriptGrowth) overfills(after int64, memory *memwatch.Watch) bool {
-	return after > g.before && memory.Used() > memwatch.ScriptDataBytes(memory, g.takesJob)
+// finishPause is how long no job is finished once one could not be. Otherwise a new measurement could
+// admit the script with which the worker then marks that job as failed.
+const finishPause = time.Second
+
+// scriptBounds judges what scripts add to the data.
+type scriptBounds struct {
+	memory    *memwatch.Watch
+	clock     *batchClock
+	resumesAt time.Duration // uptime at which the finishPause ends
+
+	// All scripts of a transaction are judged by the memory at its beginning.
+	sampled    bool
+	refusal    error // for their first writes
+	exceeded   [room.NumRoles]bool
+	dataBytes  int64 // of the shard
+	queueBytes int
+	grantedLog int // see runningScript
+}
+
+// sample begins a transaction that may have scripts.
+func (b *scriptBounds) sample(c *call) {
+	b.sampled = true
+	b.refusal = b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
+	b.dataBytes = c.shard.Machine.SizeBytes()
+	b.queueBytes = 0
+	b.grantedLog = 0
+	if c.s.QueueBytes >= largeWrite { // execRoom has asked for its copies
+		b.queueBytes = c.s.QueueBytes
+		b.grantedLog = c.shard.FrameBytes() + c.s.QueueBytes
+	}
+	for role := range room.NumRoles {
+		b.exceeded[role] = b.refusal != nil && b.memory.Used() > memwatch.ScriptDataBytes(b.memory, role)
+	}
+}
+
+// limit sets the allowance of a script. What its transaction has taken does not count against that.
+func (b *scriptBounds) limit(r *runningScript) {
+	r.run.MaxBytes, r.run.MaxHeapBytes = b.memory.ScriptRoom()
+	r.grantedLog = 0
+	if b.sampled && r.run.MaxHeapBytes > 0 {
+		r.grantedLog = b.grantedLog
+		logBytes := max(b.grantedLog, 2*r.c.shard.FrameBytes())
+		r.run.MaxHeapBytes += max(r.c.shard.Machine.SizeBytes()-b.dataBytes, 0) + int64(b.queueBytes+logBytes)
+	}
+}
+
+// undoes returns the error for a script that has to be undone after it has added so many bytes to the
+// data and to the reply, or else nil.
+func (b *scriptBounds) undoes(role room.Role, grown, replied int64) error {
+	switch {
+	case grown > 0 && b.exceeds(role, grown):
+		return errScriptGrows
+	case b.sampled && b.memory.Ask(room.Buffers, max(grown, 0)+replied) != room.Granted:
+		return errScriptInExec
+	}
+	return nil
+}
+
+func (b *scriptBounds) exceeds(role room.Role, grown int64) bool {
+	if b.sampled {
+		return b.exceeded[role]
+	}
+	excess := b.memory.Used() - memwatch.ScriptDataBytes(b.memory, role)
+	if role != room.FinishesJob {
+		return excess > 0
+	}
+	if excess > grown {
+		b.resumesAt = b.clock.uptime + finishPause
+	}
+	overshoot := role.Overshoot(b.memory.Budget().Limit)
+	return excess > overshoot || b.clock.uptime < b.resumesAt && excess > -overshoot
 }
 
 // shrinkScripts drops the scripts that came with EVAL, if they stand in the way of writes.

@@ -103,6 +103,8 @@ func checkDisk(s *server, found report) {
 
 func checkMemory(s *server, found report) {
 	checkStalledReaders(s, found)
+	checkFragmentation(s, found)
+	checkScriptedWorkers(s, found)
 	advice := "move old entries to disk with `CONFIG SET stream-memory SIZE`, or " + s.moreMemory()
 	if s.disk.StreamMemory > 0 {
 		advice = s.moreMemory() + ": even with stream-memory, " +

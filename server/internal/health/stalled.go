@@ -49,11 +49,11 @@ func rankReaders(list []memwatch.StalledReader, otherBytes int64) stalledReaders
 
 // stalledReaders returns none while maxmemory is the limit, because replies do not count against it.
 func (s *server) stalledReaders() stalledReaders {
-	host, ok := s.Host.(interface{ Memory() *memwatch.Watch })
-	if !ok || s.Host.MostMemory() == s.Settings.MaxMemory() {
+	w := s.memory()
+	if w == nil || s.Host.MostMemory() == s.Settings.MaxMemory() {
 		return stalledReaders{}
 	}
-	return rankReaders(host.Memory().StalledReaders())
+	return rankReaders(w.StalledReaders())
 }
 
 func checkStalledReaders(s *server, found report) {

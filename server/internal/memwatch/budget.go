@@ -39,12 +39,18 @@ func (w *Watch) ScriptRoom() (bytes, heapBytes int64) {
 	return w.process.budget.ScriptBytes(w.reservations.bytes.Load())
 }
 
-// ScriptDataBytes returns room.Budget.ScriptDataBytes without regard to what a snapshot retains. Writes
+// ScriptDataBytes returns room.Role.DataBytes without regard to what a snapshot retains. Writes
 // wait for that memory, see SnapshotFills, and a start does not need it.
-func ScriptDataBytes(w *Watch, takesJob bool) int64 {
+func ScriptDataBytes(w *Watch, role room.Role) int64 {
 	b, p := w.Budget(), &w.process
 	b.ProcessBytes += max(p.Live-p.Data-w.backPressure.besides, 0)
-	return b.ScriptDataBytes(takesJob)
+	if !w.pages.near || !w.pages.full(w.Used()) {
+		return role.DataBytes(b)
+	}
+	if role == room.NoJob && PagesStage(w) == room.Overfull {
+		return 0
+	}
+	return min(role.DataBytes(b), w.pages.fullAt+role.BeyondPages(w.pages.limit))
 }
 
 // Regains reports whether a full process holds hardly more data than it did when it became full.
@@ -53,6 +59,8 @@ func Regains(w *Watch) bool {
 	ceiling := p.tightest.ProcessBytes
 	if p.full {
 		ceiling = max(ceiling, p.fullAt)
+	} else if w.pages.fullAt > 0 {
+		ceiling = w.pages.fullAt
 	}
 	return w.Used() <= ceiling+room.RecordBytes
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/server/internal/collector"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -15,7 +16,7 @@ func TestSnapshotUndoesNoScript(t *testing.T) {
 		heap := collector.Heap{Live: used + otherMiB<<20}
 		w.watchSnapshots(used, heap.Live)
 		w.watchProcess(used, heap)
-		return ScriptDataBytes(w, true)
+		return ScriptDataBytes(w, room.TakesJob)
 	}
 	idle := boundWith(10)
 	h.writing = true

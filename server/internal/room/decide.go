@@ -7,6 +7,7 @@ type Limit uint8
 const (
 	MaxMemory Limit = iota // the setting
 	Container              // the memory of the process, or of its shard's majority, by live bytes
+	Pages                  // the same memory by occupied pages, see PageBytes
 	DiskSpace
 )
 
@@ -17,7 +18,7 @@ type Caller uint8
 const (
 	Plain       Caller = iota
 	Transaction        // EXEC runs only if each of its commands may
-	Script             // its first write; for the others see Budget.ScriptDataBytes
+	Script             // its first write; for the others see Role
 	Woken              // it was admitted, and has waited for a key
 )
 
@@ -63,6 +64,12 @@ func commandInMemory(w Work, s Stage, l Limit, c Caller) Verdict {
 		return Bounded
 	case w == Deliveries, w == Changes, w == Acks, w == Deletions:
 		return Runs
+	case l == Pages && s == Full && w != Additions && w != Records: // only producers stop
+		return Runs
+	case l == Pages && s == Full && c == Transaction && w == Additions:
+		return IfAcks
+	case l == Pages && s == Full && c == Transaction:
+		return IfAcks | IfListBacklog
 	case c == Plain && (w == Redrives || w == Results || w == Starts):
 		return IfDrains
 	case l == MaxMemory: // as in Redis
@@ -115,6 +122,7 @@ func ownWork(w Work, s Stage, l Limit) Verdict {
 		bounds, stops = r.diskBounds, r.diskStops
 	}
 	switch {
+	case l == Pages: // holes must not delete history
 	case s >= stops:
 		return Stops
 	case s >= bounds:

@@ -137,8 +137,14 @@ func containerTable() table {
 		sharesOf("a [script](#scripts) that adds data is undone", func(limit int64) int64 {
 			return budgetAt(limit, 0).ScriptDataBytes(false)
 		}),
-		sharesOf("a script that adds data and takes a job is undone", func(limit int64) int64 {
-			return budgetAt(limit, 0).ScriptDataBytes(true)
+		sharesOf("a script that takes a job is undone", func(limit int64) int64 {
+			return TakesJob.DataBytes(budgetAt(limit, 0))
+		}),
+		sharesOf("a script that finishes a job is undone", func(limit int64) int64 {
+			return FinishesJob.DataBytes(budgetAt(limit, 0))
+		}),
+		sharesOf("[occupied pages](#fragmentation) refuse producers", func(limit int64) int64 {
+			return PageBytes(limit, false)
 		}),
 		from("a connection cannot [watch, track or subscribe to](#transactions-and-connections) more", func(limit, used int64) bool {
 			return !ResultFits(limit, used, Registrations.SpareBytes(limit))

@@ -8,13 +8,13 @@ import (
 // workTexts describes the classes of Work to an operator. Replies have stages of their own, see
 // allowanceTable and containerTable.
 var workTexts = [Replies]string{
-	Buffers:       "commands that take memory, but write no log",
+	Buffers:       "`HIMPORT PREPARE`",
 	Subscriptions: "subscriptions",
 	Additions:     "additions to streams and lists",
 	Redrives:      "`XREDRIVE`",
 	Results:       "`XACKADD`",
-	Records:       "additions to other types",
-	Starts:        "`XGROUP CREATE` and `CREATECONSUMER`",
+	Records:       "other additions",
+	Starts:        "new groups and consumers",
 	Moves:         "moves between lists",
 	Deliveries:    "deliveries",
 	Changes:       "other writes",
@@ -23,12 +23,12 @@ var workTexts = [Replies]string{
 	Finished:      "`KEEP`",
 	History:       "`TRACE`",
 	OldLog:        "keeping old log",
-	Letters:       "dead letters, totals and indexes",
+	Letters:       "dead letters, totals",
 }
 
 func verdictText(v Verdict) string {
 	if v <= Stops {
-		return [...]string{"runs", "bounded", "stops"}[v]
+		return [...]string{"run", "bounded", "stop"}[v]
 	}
 	var names []string
 	for i, name := range []string{"*drains*", "*lists*", "*acks*", "*no bundles*", "*last room*"} {
@@ -44,7 +44,7 @@ func callersText(w Work, s Stage, l Limit) string {
 	plain, queued, scripted := Decide(w, s, l, Plain), Decide(w, s, l, Transaction), Decide(w, s, l, Script)
 	text := verdictText(plain)
 	if queued != plain && queued == scripted {
-		return text + ", T and S " + verdictText(queued)
+		return text + ", T/S " + verdictText(queued)
 	}
 	if queued != plain {
 		text += ", T " + verdictText(queued)
@@ -71,6 +71,9 @@ func workTable() table {
 	rows := table{{"work", "`maxmemory`", "container", "disk"}}
 	for w := Buffers; w < Replies; w++ {
 		row := []string{workTexts[w], workCell(w, MaxMemory), workCell(w, Container), workCell(w, DiskSpace)}
+		if row[1] == row[2] && row[1] != "" {
+			row[2] = "same"
+		}
 		if last := rows[len(rows)-1]; slices.Equal(last[1:], row[1:]) {
 			last[0] += ", " + row[0]
 			continue

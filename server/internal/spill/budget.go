@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -143,14 +145,15 @@ func (s *Spiller) MakeRoom() bool {
 	}
 	s.divideMemory(s.scan.wanted)
 	s.weigh()
-	if memory.Used()-s.store.PendingBytes() > memory.Most() {
+	fragmented := memwatch.PagesStage(memory) >= room.Full
+	if memory.Used()-s.store.PendingBytes() > memory.Most() || fragmented && s.store.PendingBytes() == 0 {
 		b.exhausted = true
 		s.makeBundles()
 		b.exhausted = false
 	}
 	writing := s.store.PendingBytes() > 0
 	s.weigh()
-	return writing || b.backlogged || memory.Used() <= memory.Most()
+	return writing || b.backlogged || memory.Used() <= memory.Most() && !fragmented
 }
 
 // Refused notes that a write to a stream was refused for lack of memory. Once a minute it logs

@@ -24,11 +24,21 @@ func valueOf(h *T, field []byte) (value []byte, found bool) {
 	return value, found
 }
 
+// A reply that refers to a value retains its block. That is worth it from minSharedValue bytes on, or
+// if the hash has at most maxSharedHash.
+const (
+	minSharedValue = 4 << 10
+	maxSharedHash  = 8 << 10
+)
+
 // bulkOf writes a value of h. A long value is not copied: the reply refers to its bytes.
 func bulkOf(w *resp.Writer, h *T, value []byte, found bool) {
-	if !found {
+	switch {
+	case !found:
 		w.Null()
-	} else if w.BulkLater(value) {
+	case len(value) < minSharedValue && h.SizeBytes() > maxSharedHash:
+		w.Bulk(value)
+	case w.BulkLater(value):
 		h.Freeze() // keeps later ops from changing the bytes
 	}
 }

@@ -1,0 +1,35 @@
+package room
+
+// Deleted values leave holes in the pages of the heap, which only values of a similar size can use.
+// So the occupied pages can fill a container in which few bytes are live.
+
+// PageBytes returns how much of a limit may be occupied after a collection while producers add data.
+// They stop just short of Registrations. Data that regrows to its former size is likely to use the
+// holes, so it may take half of what lies between.
+func PageBytes(limit int64, regrows bool) int64 {
+	bytes := min(limit/100*(temporaryPercent-jobPercent), max(limit-minHeadroom/2, limit/4*3))
+	if regrows {
+		bytes += limit / 100 * jobPercent / 2
+	}
+	return bytes
+}
+
+// KeptPageBytes takes the place of PageBytes, if it is more, while KEEP ends the growth of the data
+// at a size that lies `distance` bytes away. Short of that size, a drained queue would take no job.
+func KeptPageBytes(limit, distance int64) int64 {
+	return PageBytes(limit, false) + limit/100*criticalPercent - max(distance, -distance)
+}
+
+// PagesDrained reports whether so few pages are occupied that the former size of the data says
+// nothing about holes.
+func PagesDrained(limit, occupied int64) bool {
+	return occupied < PageBytes(limit, false)/100*temporaryPercent
+}
+
+// PagesStage returns the stage of full pages, once the data has grown by so many more bytes.
+func PagesStage(limit, occupied, grown int64) Stage {
+	if grown > NoJob.BeyondPages(limit) || !ResultFits(limit, occupied, 0) {
+		return Overfull
+	}
+	return Full
+}
