@@ -41,6 +41,7 @@ func startScript(r *rig, interpreter, file string) *script {
 		"handler":     handlers.URL,
 		"slots":       slots,
 		"flowJobs":    r.flowJobs,
+		"mixed":       r.mixed,
 		"resultBytes": r.resultBytes,
 	}))
 	s := &script{rig: r, command: []string{interpreter, file, string(options)}}
@@ -91,8 +92,10 @@ func newBullMQ(r *rig) application {
 // backlog leaves out parents that wait for children, because they wait for ever if all are lost.
 func (b bullMQ) backlog() (int, error) {
 	ctx := b.t.Context()
-	const both = "return redis.call('LLEN', KEYS[1]) + redis.call('LLEN', KEYS[2])"
-	return b.client.Eval(ctx, both, []string{"bull:jobs:wait", "bull:jobs:active"}).Int()
+	const all = `return redis.call('LLEN', KEYS[1]) + redis.call('LLEN', KEYS[2]) +
+		redis.call('ZCARD', KEYS[3]) + redis.call('ZCARD', KEYS[4])`
+	keys := []string{"bull:jobs:wait", "bull:jobs:active", "bull:jobs:delayed", "bull:jobs:prioritized"}
+	return b.client.Eval(ctx, all, keys).Int()
 }
 
 func (b bullMQ) remains() (failed map[int]bool, history int) {

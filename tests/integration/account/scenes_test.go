@@ -17,6 +17,7 @@ type scene struct {
 	resultBytes int // of each job's result, which stays in the server
 	flowJobs    int // a parent and its children
 	batchJobs   int
+	mixed       bool // some jobs have a delay, and some a priority
 
 	lateWorkers bool          // the workers start when the server is full
 	runsAtLimit int           // calls of handlers while the producer keeps the server full
@@ -51,13 +52,19 @@ var scenes = []scene{
 		name:  "bullmq-results-container",
 		limit: container, mib: 256,
 		newApp: newBullMQ, jobBytes: 50_000, resultBytes: 5000, runsAtLimit: 500, stall: 130 * time.Second,
-		minEarly: 1100, minHistory: 2800, maxTwice: slots,
+		minEarly: 1700, minHistory: 2800, maxTwice: slots,
+	},
+	{
+		name:  "bullmq-mixed-container",
+		limit: container, mib: 256,
+		newApp: newBullMQ, jobBytes: 50_000, resultBytes: 5000, mixed: true, runsAtLimit: 500, stall: 130 * time.Second,
+		minEarly: 1700, minHistory: 2800, maxTwice: slots,
 	},
 	{
 		name:  "bullmq-holes",
 		limit: holes, mib: 256,
 		newApp: newBullMQ, jobBytes: 20_000, runsAtLimit: 1000,
-		minEarly: 4000,
+		minEarly: 4500,
 	},
 	{
 		name:  "bullmq-container-nodes",
@@ -123,6 +130,6 @@ var scenes = []scene{
 		name:  "batches-container",
 		limit: container, mib: 512,
 		newApp: newBatches, jobBytes: 4096, batchJobs: 16_000, runsAtLimit: 6, lateWorkers: true,
-		minEarly: 100_000,
+		minEarly: 135_000,
 	},
 }

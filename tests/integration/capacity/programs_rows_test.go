@@ -89,7 +89,7 @@ func programRows() []programRow {
 		newProgramRow("jobs_in_a_tiny_container", 64, jobsWithResults(6000, 10, 3000)...),
 		newProgramRow("multi_of_gets", 128,
 			repeated{command: "MSET [k:<n> <text>]", text: kilobyte, times: 500, width: 100},
-			transactionStep{parts: []repeated{{command: "GET k:<n>", times: 50_000, mayFail: true}}, counted: true}),
+			transactionStep{parts: []repeated{{command: "GET k:<n>", times: 50_000}}, counted: true}),
 		newProgramRow("script_xrange", 128,
 			repeated{command: "XADD k * f <noise>", text: textOf(4000), times: 50_000},
 			scriptOf(repeated{command: "XRANGE k - +"})).withDisk(),

@@ -2,7 +2,7 @@
 const readline = require("node:readline");
 const { FlowProducer, Queue, Worker } = require("bullmq");
 
-const { url, handler, slots, flowJobs, resultBytes } = JSON.parse(process.argv[2]);
+const { url, handler, slots, flowJobs, resultBytes, mixed } = JSON.parse(process.argv[2]);
 const { hostname, port } = new URL(url);
 const connection = { host: hostname, port: Number(port) };
 const report = (error) => console.error(String(error));
@@ -10,9 +10,15 @@ const report = (error) => console.error(String(error));
 // By default BullMQ keeps every job, so that a full server would never take another one.
 const opts = resultBytes ? {} : { removeOnComplete: true };
 
+// Delayed jobs fall due for a minute, so also once the workers stand still.
+function optsOf(number) {
+  const kinds = [{}, { priority: 1 + (number % 5) }, { delay: 1000 * (number % 61) }];
+  return mixed ? { ...opts, ...kinds[number % kinds.length] } : opts;
+}
+
 function jobProducer() {
   const queue = new Queue("jobs", { connection }).on("error", report);
-  return (number, payload) => queue.add(String(number), { payload }, opts);
+  return (number, payload) => queue.add(String(number), { payload }, optsOf(number));
 }
 
 function flowProducer() {

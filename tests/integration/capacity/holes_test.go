@@ -1,0 +1,97 @@
+package capacity
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/streamd/streamd/tests/integration/internal/kit"
+	"github.com/streamd/streamd/tests/suite"
+)
+
+const cachedBytes, holesJobBytes = 2000, 10_000
+
+// onCache runs a command for each of these keys of a cache. None may be refused.
+func onCache(c *leaderClient, keys []int, command string, args ...string) {
+	c.mayLackMemory = false
+	for chunk := range slices.Chunk(keys, 100) {
+		var batch [][]string
+		for _, n := range chunk {
+			batch = append(batch, append([]string{command, fmt.Sprint("cache:", n)}, args...))
+		}
+		c.runTogether(batch)
+	}
+}
+
+// makeHoles caches so many bytes, and deletes a random 70 % of the keys, which it returns.
+func makeHoles(c *leaderClient, bytes int) []int {
+	keys := rand.New(rand.NewPCG(1, 1)).Perm(bytes / cachedBytes)
+	onCache(c, slices.Sorted(slices.Values(keys)), "SET", strings.Repeat("v", cachedBytes))
+	deleted := keys[:len(keys)*70/100]
+	onCache(c, deleted, "DEL")
+	return deleted
+}
+
+func saveInBackground(t *testing.T, c *kit.Client) {
+	kit.Until(t, "a snapshot begins", func() bool { return c.Do("BGSAVE").Err() == nil })
+	kit.Until(t, "the snapshot ends", func() bool {
+		return strings.Contains(string(c.Do("INFO", "persistence").Text), "rdb_bgsave_in_progress:0")
+	})
+}
+
+func TestHolesRefuseProducersFirst(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	for _, l := range []memoryLimit{{128 << 20, true, false}, {512 << 20, true, false}, {256 << 20, true, true}} {
+		t.Run(fmt.Sprint(l.bytes>>20, " MiB, cluster ", l.cluster), func(t *testing.T) {
+			nodes, c := l.start(t)
+			makeHoles(c, l.bytes/2)
+			addUntilRefused(c, "RPUSH jobs", holesJobBytes)
+			c.WantText("fragmented", "INFO checks")
+			for n := range 1000 {
+				c.Want("+OK", "WATCH", fmt.Sprint("watched:", n))
+			}
+			c.Want("+OK", "UNWATCH")
+			c.Want(":100", "EVAL", "return #redis.call('LRANGE', 'jobs', 0, 99)", "1", "jobs")
+
+			c.Want("+OK", "LTRIM", "jobs", "0", "0")
+			kit.Until(t, "a drained server takes writes", func() bool { return c.Do("RPUSH", "jobs", "v").Err() == nil })
+			addUntilRefused(c, "RPUSH jobs", holesJobBytes)
+			jobs := c.Do("LLEN", "jobs").String()
+			for _, saves := range []bool{false, true} {
+				for _, node := range nodes {
+					if saves {
+						saveInBackground(t, node.Client())
+					}
+					node.Kill()
+					node.Start()
+					c.leader().Eventually(jobs, "LLEN", "jobs")
+				}
+			}
+			cured := &leaderClient{Client: c.leader().Client(), leader: c.leader}
+			onCache(cured, rand.Perm(l.bytes/10/holesJobBytes), "SET", strings.Repeat("v", holesJobBytes))
+		})
+	}
+}
+
+func TestCacheRefillsItsHoles(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t, "--auto-aof-rewrite-percentage", "0")
+	deleted := makeHoles(c, 175<<20)
+	for range 3 {
+		onCache(c, deleted, "SET", strings.Repeat("w", cachedBytes))
+		onCache(c, deleted, "DEL")
+	}
+}
+
+func TestEntriesLeaveAFragmentedMemory(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t, "--stream-memory", "128mb")
+	makeHoles(c, 175<<20)
+	job := []string{"XADD", "jobs", "*", "f", strings.Repeat("v", holesJobBytes)}
+	for range 1500 {
+		c.runTogether(slices.Repeat([][]string{job}, 20))
+	}
+	c.Want(":30000", "XLEN", "jobs")
+}
