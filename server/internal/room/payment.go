@@ -10,7 +10,7 @@ const (
 	arrivingFor = time.Second
 	// Finished entries of up to 1/slightShare of the margin stay, because they would make no room.
 	slightShare = 16
-	// While the reserve is in use, additions pay 1/surchargeShare more, until it is free again.
+	// Once additions have used the reserve, they pay 1/surchargeShare more: see reviewSurcharge.
 	surchargeShare = 8
 	// The price of a logged byte doubles so many times while the data outgrows its ceiling by a
 	// margin. That happens if old entries compress better than new ones.
@@ -51,6 +51,8 @@ type Payment struct {
 	due     int64     // negative if a deletion was rounded up
 	lasting recentMin // of the growth above the ceiling
 	solvent bool      // there are finished entries to pay with
+
+	surcharged bool // additions lower the ceiling
 
 	arrears   arrears
 	settlesAt time.Duration // uptime until which arrears are being paid
@@ -125,6 +127,7 @@ func (p *Payment) Review(uptime time.Duration, saving bool, payer Payer) {
 		p.refusesAt = 0
 	}
 	p.setPace()
+	p.reviewSurcharge(adding, frozen)
 	switch {
 	case owed > 0 && payer.HasFinished(max(owed, slight)):
 		p.due = owed
@@ -151,10 +154,22 @@ func (p *Payment) setPace() {
 	}
 }
 
+// reviewSurcharge begins the surcharge at the reserve, and ends it when the data may grow again. An
+// earlier end would leave the disk so near the reserve that its finding stays. A Lenient disk needs
+// no such slack, because its finding begins well within the reserve.
+func (p *Payment) reviewSurcharge(adding, frozen bool) {
+	switch d := &p.Outlook.Disk; {
+	case adding && (d.Below(d.Reserve) || d.PeersFull):
+		p.surcharged = true
+	case !frozen || d.Lenient:
+		p.surcharged = false
+	}
+}
+
 // charge makes the growth of the data due, as far as so many logged bytes account for it.
 func (p *Payment) charge(logged int64, uptime time.Duration) {
 	o := &p.Outlook
-	if o.Disk.Below(o.Disk.Reserve) || o.Disk.PeersFull {
+	if p.surcharged {
 		p.ceiling -= logged / surchargeShare
 	}
 	growth := max(o.Data-p.ceiling, 0)

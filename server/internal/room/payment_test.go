@@ -15,6 +15,7 @@ type volume struct {
 	finished, deleted    int64
 	ratio                int64 // deleted bytes for each one that comes free
 	uptime               time.Duration
+	replicated           bool // it is a node of a cluster instead
 }
 
 func withHistory(size, history int64) *volume {
@@ -40,6 +41,8 @@ func (v *volume) tick() {
 	f.AddShard(v.snapshot, v.state, 0)
 	after := f.AfterSnapshots(0)
 	v.Outlook = Outlook{Files: f, Disk: lenient(&f), State: v.state, Data: v.state, Later: lenient(&after)}
+	v.Outlook.Disk.Lenient = !v.replicated
+	v.Outlook.Later.Lenient = !v.replicated
 	saving := v.Outlook.Disk.SnapshotDue(v.log)
 	if saving {
 		v.snapshot = v.state
@@ -192,5 +195,28 @@ func TestPaidAdditionsKeepAPace(t *testing.T) {
 	v.tick()
 	if !v.Admit(1) || withHistory(1000*mb, 300*mb).Brakes() {
 		t.Error("additions wait after a review, or on a disk with room")
+	}
+}
+
+func TestSurchargeOutlastsTheReserve(t *testing.T) {
+	for name, c := range map[string]struct {
+		replicated                  bool
+		history, added, least, most int64
+	}{
+		"it keeps its size":                 {true, 440, 200, 415, 421},
+		"it ends where a history stops":     {true, 440, 1000, 372, 378},
+		"it begins only at the reserve":     {true, 390, 1000, 389, 392},
+		"a single server has slack already": {false, 440, 1000, 400, 420},
+	} {
+		v := withHistory(1000*mb, c.history*mb)
+		v.replicated = c.replicated
+		v.finished += c.added * mb
+		v.others = 200 * mb // comes and goes while nobody adds
+		v.add(0)
+		v.others = 0
+		v.add(int(c.added))
+		if v.state < c.least*mb || v.state > c.most*mb {
+			t.Errorf("%s: %d bytes are kept, want %d to %d MB", name, v.state, c.least, c.most)
+		}
 	}
 }
