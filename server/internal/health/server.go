@@ -76,8 +76,7 @@ func (s *server) spareBytes() int64 {
 }
 
 func checkDisk(s *server, found report) {
-	const advice = "enlarge the disk. Or see with `streamd queues --finished` what the option KEEP can free, and then " +
-		"send `BGREWRITEAOF`. `XTRIM` deletes unread jobs too, unless it has `ACKED`"
+	advice := s.diskAdvice()
 	room, limit := s.disk.FreeBytes, "the disk is full"
 	if s.disk.Bundles > 0 {
 		room, limit = max(room-s.disk.ReserveBytes, 0), "stream-disk-reserve is reached"

@@ -53,6 +53,13 @@ func (o *Outlook) logRoom() int64 {
 	return max(d.Margin/4, min(d.Snapshot/2+d.Margin/8, most))
 }
 
+// SnapshotRoom returns the size of a snapshot that fits on a Lenient disk, beside some log.
+func SnapshotRoom(freeBytes, volumeBytes int64) int64 {
+	full := Files{Snapshots: volumeBytes} // has the largest margin
+	o := Outlook{Disk: Disk{Lenient: true, Snapshot: freeBytes, Margin: full.Disk().Margin}}
+	return freeBytes - min(o.logRoom(), freeBytes/2)
+}
+
 // headroom returns how much may be written until the disk is Overfull, or no snapshot fits.
 func (o *Outlook) headroom() int64 {
 	d := &o.Disk
