@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
@@ -35,6 +36,7 @@ type watchdog struct {
 
 	bufferMiB int              // at the last keepRoom
 	arguments int              // of commands since countArguments last measured
+	firstHeap uint64           // its size at the script's first checkHeap; 0: none yet
 	fits      func(int64) bool // see Run.Fits
 
 	most  uint64                       // maxGrowth, but in tests
@@ -93,6 +95,7 @@ func (d *watchdog) start(limit time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.arguments = 0
+	d.firstHeap = 0
 	d.active, d.limit, d.looked, d.passed, d.next = true, limit, time.Time{}, 0, 0
 	if d.fresh, d.reason = d.armed, nil; !d.armed {
 		d.armed = true
@@ -215,6 +218,10 @@ func (d *watchdog) countArguments(n int) {
 	}
 }
 
+// unaskedBytes is the growth of the heap for which Run.Fits is not asked. A full process is slow, so
+// even the small scripts that drain it get a look.
+const unaskedBytes = 512 << 10
+
 // checkHeap ends the script if the process has no room for more bytes, even without its garbage.
 func (d *watchdog) checkHeap(more uint64) {
 	limit := d.maxHeap.Load()
@@ -222,8 +229,11 @@ func (d *watchdog) checkHeap(more uint64) {
 		return
 	}
 	fits := func() bool { return uint64(collector.ReadHeap().All)+more <= limit }
+	heap := uint64(collector.ReadHeap().All)
+	d.firstHeap = cmp.Or(d.firstHeap, heap)
+	grows := heap+more > d.firstHeap+unaskedBytes
 	// The runtime's own memory and its partly used spans are no part of the heap's size.
-	if !fits() && !collector.Retry(collector.Collect, fits) || d.fits != nil && !d.fits(int64(more)) {
+	if heap+more > limit && !collector.Retry(collector.Collect, fits) || grows && d.fits != nil && !d.fits(int64(more)) {
 		d.endLocked(errNoMemory)
 	}
 }
