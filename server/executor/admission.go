@@ -65,6 +65,7 @@ func (b *backPressure) passes(c *call, spec *command.Spec, stage room.Stage, lim
 			v&room.IfAcks != 0 && acks ||
 			v&room.IfUnbundled != 0 && b.space.LendsToRecords() ||
 			v&room.IfListBacklog != 0 && b.lists.hasFreed(c.shard.Machine, b.memory, b.clock.uptime) ||
+			v&room.IfSmall != 0 && b.scripts.judgeAtEnd(c) ||
 			v&room.IfDrains != 0 && b.drains(c)
 	}
 	if spec.Step == command.StepExec {

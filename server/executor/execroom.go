@@ -107,14 +107,21 @@ func (x *execRoom) askForAll(c *call, copied int64, large bool) error {
 }
 
 // hasLargeResult reports whether a queued command would ask for its result.
-func (x *execRoom) hasLargeResult(c *call) (found bool) {
-	mayBeLarge := func(q session.Queued) bool { return !x.small[specOf(q).ID] && specOf(q).Parse != nil }
-	if slices.ContainsFunc(c.s.Queue, mayBeLarge) {
-		x.eachRequest(c, func(spec *command.Spec, r need.Request) {
-			x.small[spec.ID] = !need.Grows(r.Op.Kind)
-			found = found || r.IsLarge()
-		})
+func (x *execRoom) hasLargeResult(c *call) bool {
+	for _, q := range c.s.Queue {
+		if spec := specOf(q); !x.small[spec.ID] && spec.Parse != nil {
+			return x.findLargeResult(c)
+		}
 	}
+	return false
+}
+
+func (x *execRoom) findLargeResult(c *call) (found bool) {
+	x.eachRequest(c, func(spec *command.Spec, r need.Request) {
+		movesOne := r.Op.Kind == machine.ListMove && spec.Arity > 0
+		x.small[spec.ID] = !need.Grows(r.Op.Kind) || movesOne
+		found = found || r.IsLarge()
+	})
 	return found
 }
 

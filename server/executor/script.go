@@ -58,8 +58,7 @@ type runningScript struct {
 	lastWrite uint64
 	lastShard int
 
-	slots  scriptSlots
-	growth scriptGrowth
+	slots scriptSlots
 }
 
 // nextScript returns the memory for the next script.
@@ -80,7 +79,7 @@ func (ex *Executor) nextScript() *runningScript {
 // have changed yet.
 func (r *runningScript) begin() {
 	r.lastWrite, r.lastShard = r.c.s.LastWrite, r.c.s.LastShard
-	r.growth = scriptGrowth{before: r.c.shard.Machine.SizeBytes()}
+	r.ex.pressure.scripts.growth.before = r.c.shard.Machine.SizeBytes()
 	r.c.shard.Savepoint()
 	r.ex.node.Savepoint()
 }
@@ -119,9 +118,9 @@ func (ex *Executor) eval(c *call) {
 		ex.begin(c, transaction{c.shard.FrameBytes(), c.shard.MaxCommand() - shard.CostBytes(args)})
 	}
 	s.Deny, s.Scripted = true, true
+	ex.pressure.scripts.begin(r)
 	r.begin()
 	r.run.Keys, r.run.Args, r.run.Limit = args[3:3+keys], args[3+keys:], ex.node.Settings.ScriptLimit()
-	ex.pressure.scripts.limit(r)
 	if ex.replicated {
 		r.slots.begin(sc.Name(), r.run.Keys)
 	}
@@ -151,8 +150,8 @@ func (ex *Executor) eval(c *call) {
 // overfills reports whether the finished script has to be undone for its memory. If so, it replaces
 // the reply, which begins at replyAt.
 func (r *runningScript) overfills(replyAt int) bool {
-	w, grown := &r.c.s.W, r.c.shard.Machine.SizeBytes()-r.growth.before
-	err := r.ex.pressure.scripts.undoes(r.growth.role, grown, int64(w.Len()-replyAt))
+	w := &r.c.s.W
+	err := r.ex.pressure.scripts.undoes(r.c, w.Len()-replyAt)
 	if err != nil {
 		w.Rewind(replyAt)
 		w.Error(err)
@@ -283,7 +282,7 @@ func (r *runningScript) call(args [][]byte) {
 		r.mayGoOn()
 	} else if spec.Flags&command.Write != 0 || spec.Traits.Has(command.Publishes) {
 		r.changed = true
-		r.growth.note(c)
+		ex.pressure.scripts.growth.note(c)
 	}
 	ex.node.Stats.Calls(spec.ID, 1, took, failed)
 	if spec.Flags&(command.Admin|command.SkipMonitor) == 0 {

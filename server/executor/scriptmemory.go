@@ -27,10 +27,17 @@ type scriptGrowth struct {
 	before  int64 // bytes of the shard
 	role    room.Role
 	removed bool // the script has deleted something, such as a lock
+
+	mustBeSmall bool // see room.IfSmall
+	addedBytes  int  // in the arguments of its additions
+	keysBefore  int64
 }
 
 // note counts a write of the script. Its first command on a list or a group decides its role.
 func (g *scriptGrowth) note(c *call) {
+	if g.mustBeSmall && c.spec.Flags&command.DenyOOM != 0 {
+		g.addedBytes += textBytes(c.args)
+	}
 	if g.role != room.NoJob {
 		return
 	}
@@ -56,6 +63,7 @@ const finishPause = time.Second
 type scriptBounds struct {
 	memory    *memwatch.Watch
 	clock     *batchClock
+	growth    scriptGrowth  // of the running script
 	resumesAt time.Duration // uptime at which the finishPause ends
 
 	// All scripts of a transaction are judged by the memory at its beginning.
@@ -83,8 +91,9 @@ func (b *scriptBounds) sample(c *call) {
 	}
 }
 
-// limit sets the allowance of a script. What its transaction has taken does not count against that.
-func (b *scriptBounds) limit(r *runningScript) {
+// begin sets the allowance of a script. What its transaction has taken does not count against that.
+func (b *scriptBounds) begin(r *runningScript) {
+	b.growth = scriptGrowth{}
 	r.run.MaxBytes, r.run.MaxHeapBytes = b.memory.ScriptRoom()
 	r.grantedLog = 0
 	if b.sampled && r.run.MaxHeapBytes > 0 {
@@ -94,23 +103,49 @@ func (b *scriptBounds) limit(r *runningScript) {
 	}
 }
 
-// undoes returns the error for a script that has to be undone after it has added so many bytes to the
-// data and to the reply, or else nil.
-func (b *scriptBounds) undoes(role room.Role, grown, replied int64) error {
+// judgeAtEnd begins the check room.IfSmall. A transaction must not be left with only its small scripts.
+func (b *scriptBounds) judgeAtEnd(c *call) bool {
+	g := &b.growth
+	g.mustBeSmall = !b.sampled
+	g.keysBefore = c.shard.Machine.Len(c.s.DB)
+	return g.mustBeSmall
+}
+
+// undoes returns the error for a finished script that has to be undone, or else nil. Its reply has so
+// many bytes.
+func (b *scriptBounds) undoes(c *call, replied int) error {
+	grown := max(c.shard.Machine.SizeBytes()-b.growth.before, 0)
 	switch {
-	case grown > 0 && b.exceeds(role, grown):
+	case b.growth.mustBeSmall && b.growth.role != room.FinishesJob:
+		if grown > 0 && !b.isSmall(c) {
+			return memwatch.ErrPagesFull
+		}
+	case grown > 0 && b.exceeds(b.growth.role, grown):
 		return errScriptGrows
-	case b.sampled && b.memory.Ask(room.Buffers, max(grown, 0)+replied) != room.Granted:
+	case b.sampled && b.memory.Ask(room.Buffers, grown+int64(replied)) != room.Granted:
 		return errScriptInExec
 	}
 	return nil
+}
+
+// isSmall lets reports of progress pass as long as jobs can be finished, or else each would fail.
+func (b *scriptBounds) isSmall(c *call) bool {
+	addsKey := c.shard.Machine.Len(c.s.DB) > b.growth.keysBefore
+	if b.growth.addedBytes > room.SmallScriptBytes || addsKey && memwatch.PagesStage(b.memory) > room.Full {
+		return false
+	}
+	return b.memory.Used() <= memwatch.ScriptDataBytes(b.memory, room.FinishesJob)+room.RecordBytes
 }
 
 func (b *scriptBounds) exceeds(role room.Role, grown int64) bool {
 	if b.sampled {
 		return b.exceeded[role]
 	}
-	excess := b.memory.Used() - memwatch.ScriptDataBytes(b.memory, role)
+	used := b.memory.Used()
+	if memwatch.BelowScriptBounds(b.memory, used) {
+		return false
+	}
+	excess := used - memwatch.ScriptDataBytes(b.memory, role)
 	if role != room.FinishesJob {
 		return excess > 0
 	}

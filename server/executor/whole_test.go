@@ -167,3 +167,28 @@ func TestReadOnlyTransactionGivesWay(t *testing.T) {
 		t.Errorf("%d replies: %.100v", len(replies), replies[max(len(replies)-1, 0):])
 	}
 }
+
+func TestHolesRefuseOnlyScriptsThatProduce(t *testing.T) {
+	r := newRig(t)
+	a, job := r.client("a"), strings.Repeat("j", 2000)
+	r.talk("a: HSET job:1 data 1\na< :1")
+	r.fillWithHoles()
+	want := func(cell, script string) {
+		t.Helper()
+		if got := cellOf(t, a.sendAs("script", script)); got != cell {
+			t.Errorf("%.60s: %s, want %s", script, got, cell)
+		}
+	}
+	want("-", "INCR id; HSET job:2 data "+job)
+	want("runs", "HSET job:1 progress 1; XADD events * progress 1")
+	want("runs", "RPUSH job:1:logs begun")
+	if got := a.sendAs("transaction", `EVAL "redis.call('INCR','id')" 0`); !strings.Contains(got, "fragmented") {
+		t.Errorf("a small part of a flow: %s", got)
+	}
+	r.locked(func() { r.ex.Memory().CountBundles(r.memory / 1000 * 35) })
+	want("-", "INCR id; HSET job:2 data small")
+	want("undone", "RPOPLPUSH wait active; SET lock 1")
+	want("runs", "HSET job:1 progress "+job[:200])
+	want("runs", "LREM active 1 1; HSET job:1 result "+job)
+	r.talk("a: EXISTS id job:2\na< :0")
+}

@@ -53,6 +53,11 @@ func ScriptDataBytes(w *Watch, role room.Role) int64 {
 	return min(role.DataBytes(b), w.pages.fullAt+role.BeyondPages(w.pages.limit))
 }
 
+// BelowScriptBounds is a quick test that so much data is below the ScriptDataBytes of each role.
+func BelowScriptBounds(w *Watch, used int64) bool {
+	return used <= w.process.tightest.ProcessBytes && !w.pages.near
+}
+
 // Regains reports whether a full process holds hardly more data than it did when it became full.
 func Regains(w *Watch) bool {
 	p := &w.process

@@ -41,12 +41,13 @@ const (
 	IfAcks                            // its transaction acknowledges an entry
 	IfUnbundled                       // the server is a node of a cluster, and has no bundles
 	IfLastRoom                        // it fits into the end of the log's last segment
+	IfSmall                           // its script runs alone and adds little, as a report of progress does: see SmallScriptBytes
 )
 
 // Decide returns what work may do while a limit is at a stage.
 func Decide(w Work, s Stage, l Limit, c Caller) Verdict {
 	switch {
-	case w >= Finished:
+	case w >= Finished && w <= Replies:
 		return ownWork(w, s, l)
 	case s < Full || w == Reads:
 		return Runs
@@ -70,6 +71,8 @@ func commandInMemory(w Work, s Stage, l Limit, c Caller) Verdict {
 		return IfAcks
 	case l == Pages && s == Full && c == Transaction:
 		return IfAcks | IfListBacklog
+	case l == Pages && c == Script && (s == Full || w == Records):
+		return IfSmall
 	case c == Plain && (w == Redrives || w == Results || w == Starts):
 		return IfDrains
 	case l == MaxMemory: // as in Redis

@@ -7,7 +7,7 @@ import (
 
 // workTexts describes the classes of Work to an operator. Replies have stages of their own, see
 // allowanceTable and containerTable.
-var workTexts = [Replies]string{
+var workTexts = [...]string{
 	Buffers:       "`HIMPORT PREPARE`",
 	Subscriptions: "subscriptions",
 	Additions:     "additions to streams and lists",
@@ -69,8 +69,12 @@ func workCell(w Work, l Limit) string {
 // workTable joins neighbouring classes that have the same rules.
 func workTable() table {
 	rows := table{{"work", "`maxmemory`", "container", "disk"}}
-	for w := Buffers; w < Replies; w++ {
-		row := []string{workTexts[w], workCell(w, MaxMemory), workCell(w, Container), workCell(w, DiskSpace)}
+	for i, text := range &workTexts {
+		if text == "" {
+			continue
+		}
+		w := Work(i)
+		row := []string{text, workCell(w, MaxMemory), workCell(w, Container), workCell(w, DiskSpace)}
 		if row[1] == row[2] && row[1] != "" {
 			row[2] = "same"
 		}

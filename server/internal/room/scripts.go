@@ -42,6 +42,10 @@ func (r Role) DataBytes(b Budget) int64 {
 	return b.ProcessBytes + b.Limit/100*(temporaryPercent-dataPercent)
 }
 
+// SmallScriptBytes bounds the additions of a script that is not taken for a producer while the Pages
+// are full. From Overfull on, it must add no key either.
+const SmallScriptBytes = 1 << 10
+
 // BeyondPages returns how much scripts of a role may add once the Pages are full.
 func (r Role) BeyondPages(limit int64) int64 { return limit / 100 * (jobPercent + int64(r)) }
 
