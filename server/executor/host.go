@@ -3,6 +3,7 @@ package executor
 import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/internal/memwatch"
+	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/settings"
@@ -113,6 +114,9 @@ func (h host) MostMemory() int64 { return h.ex.memory.Most() }
 
 // Memory gives the health checks the measurements that session.Host does not export.
 func (h host) Memory() *memwatch.Watch { return h.ex.Memory() }
+
+// DiskOutlook is like Memory, for the disk.
+func (h host) DiskOutlook() *room.Outlook { return &h.ex.space.Payment.Outlook }
 
 // Save writes a snapshot and returns when it is complete.
 func (h host) Save() error { return h.ex.saver.Save() }

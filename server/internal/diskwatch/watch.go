@@ -160,6 +160,7 @@ func (w *Watch) outlook(files room.Files, disk room.Disk, unused int64) room.Out
 	state, unwritten := w.host.StateBytes(), w.options.Store.PendingBytes()
 	return room.Outlook{
 		Files: files, Disk: disk, Later: then, State: state, Data: state + after.Bundles + unwritten, Unwritten: unwritten,
+		LaterRoom:    after.Free - then.Reserve,
 		PeersCrowded: slices.ContainsFunc(w.host.Shards(), w.host.PeersCrowded),
 	}
 }

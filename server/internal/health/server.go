@@ -79,7 +79,7 @@ func checkDisk(s *server, found report) {
 	advice := s.diskAdvice()
 	room, limit := s.disk.FreeBytes, "the disk is full"
 	if s.disk.Bundles > 0 {
-		room, limit = max(room-s.disk.ReserveBytes, 0), "stream-disk-reserve is reached"
+		room, limit = s.roomAboveReserve(), "stream-disk-reserve is reached"
 	}
 	switch {
 	case s.disk.Full:

@@ -64,3 +64,12 @@ func TestLenientDiskKeepsRoomForEachJob(t *testing.T) {
 		}
 	}
 }
+
+func TestLastingRoom(t *testing.T) {
+	for _, c := range []struct{ now, later, want int64 }{{20, 55, 55}, {20, 5, 20}, {20, 900, 70}, {0, -10, 0}} {
+		o := Outlook{Disk: Disk{Margin: 50}, LaterRoom: c.later}
+		if got := o.LastingRoom(c.now); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}

@@ -14,6 +14,7 @@ type Outlook struct {
 	State int64 // size of all shards in memory
 	Data  int64 // State plus the bundles that are in use
 
+	LaterRoom int64 // free above the reserve, if the next snapshots free all that they can
 	Unwritten int64 // bundles that Disk does not show yet
 	Saving    bool  // a snapshot is being written
 
@@ -26,6 +27,12 @@ func (o *Outlook) Outgrown() bool { return o.Later.Reserve > 0 && o.Later.Stage(
 
 // Crowded reports whether the disk takes additions if they are paid for, and only then.
 func (o *Outlook) Crowded() bool { return o.Outgrown() && o.fits() }
+
+// LastingRoom adds what the next snapshots free to the bytes that are free above the reserve now.
+// It adds at most a margin, because a backup or a failure may keep the log.
+func (o *Outlook) LastingRoom(nowBytes int64) int64 {
+	return max(nowBytes, min(o.LaterRoom, nowBytes+o.Disk.Margin))
+}
 
 func (o *Outlook) fits() bool { return o.lack() == 0 && o.Disk.Stage() < Overfull }
 
