@@ -113,7 +113,7 @@ func (g *laggards) probe(now time.Time) {
 	g.stalls = slices.ContainsFunc(g.stalled, func(r memwatch.StalledReader) bool { return !r.OwesWrite })
 }
 
-// Stalled implements memwatch.Readers.
+// Stalled returns this loop's part of memwatch.StalledReaders.
 func (g *laggards) Stalled() []memwatch.StalledReader { return g.stalled }
 
 // dropGrowing disconnects the clients that back pressure does not stop: those with much output that

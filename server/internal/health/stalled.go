@@ -53,7 +53,7 @@ func (s *server) stalledReaders() stalledReaders {
 	if w == nil || s.Host.MostMemory() == s.Settings.MaxMemory() {
 		return stalledReaders{}
 	}
-	return rankReaders(w.StalledReaders())
+	return rankReaders(memwatch.StalledReaders(w))
 }
 
 func checkStalledReaders(s *server, found report) {

@@ -16,6 +16,10 @@ type Readers interface {
 	DropStalled() bool
 	// Dropping reports whether DropStalled has left its work to the goroutine that owns them.
 	Dropping() bool
+}
+
+// stallReporter is an optional part of Readers, which is released and so cannot grow.
+type stallReporter interface {
 	// Stalled returns the stalled ones with much output, as of their last probe.
 	Stalled() []StalledReader
 }
@@ -71,9 +75,11 @@ func (w *Watch) WatchReaders(r Readers) {
 
 // StalledReaders returns the stalled clients, and the live bytes that are not keys and values. Those
 // include all that the clients retain.
-func (w *Watch) StalledReaders() (list []StalledReader, otherBytes int64) {
+func StalledReaders(w *Watch) (list []StalledReader, otherBytes int64) {
 	for _, r := range w.output.readers {
-		list = append(list, r.Stalled()...)
+		if reporter, ok := r.(stallReporter); ok {
+			list = append(list, reporter.Stalled()...)
+		}
 	}
 	return list, max(w.process.Live-w.process.Data, 0)
 }
