@@ -5,6 +5,18 @@ func budgets() []mutant {
 	const table = "server/internal/room/decide.go"
 	return []mutant{
 		{
+			name: "each script of EXEC measures anew", pkg: "server/executor", test: "TestScriptsOfATransactionShareOneSample",
+			edits: []edit{{"server/executor/scriptmemory.go", "b.sampled = true", ""}},
+		},
+		{
+			name: "a transaction does not ask for its replies", pkg: "server/executor", test: "TestWritingTransactionIsWholeOrRefused",
+			edits: []edit{{"server/executor/execroom.go", "large || x.mayOverflow(s)", "large"}},
+		},
+		{
+			name: "holes refuse no producer", pkg: "server/executor", test: "TestAdmissionTable",
+			edits: []edit{{"server/internal/memwatch/pages.go", "p.fullAt = used", ""}},
+		},
+		{
 			name: "workers cannot hand on results in a full server", pkg: "server/executor", test: "TestWorkersDrainAFullServer",
 			edits: []edit{{table, "|| w == Results ||", "||"}},
 		},

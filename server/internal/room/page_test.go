@@ -254,7 +254,7 @@ func diskRuleTable() table {
 		{"files for which such a server keeps no reserve", "less than " + sizeText(minGuardedBytes)},
 		{"finished entries that are too few to [delete early](storage.md#keep-on-a-crowded-disk)",
 			"up to " + percent(1, slightShare) + " of the margin"},
-		{"extra early deletion while the reserve is in use", percent(1, surchargeShare) + " of what is added"},
+		{"extra early deletion once the reserve was used", percent(1, surchargeShare) + " of what is added"},
 		{"how long additions wait for room before the first `OOM`", fmt.Sprint(patience.Seconds(), " seconds")},
 		{"other files on a *dedicated disk*", "up to " + percent(1, foreignShare) + " of it"},
 	}

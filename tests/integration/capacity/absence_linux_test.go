@@ -63,6 +63,16 @@ func TestAbsentNodeCatchesUpOnItsDisk(t *testing.T) {
 	a.Same()
 }
 
+func TestAbsentNodeWithoutBundlesCatchesUp(t *testing.T) {
+	suite.VeryLong(t, "it fills file systems")
+	a := absence{startKeptQueue(t, kit.PlainBinary, diskSetup{nodes: 3}, 400)}
+	a.passJobs(300, absencePause)
+	for _, mib := range []int{138, 300} {
+		a.rejoin(a.miss(mib), kit.PlainBinary)
+		a.Same()
+	}
+}
+
 func (a absence) kill(p *kit.Process) {
 	p.Kill()
 	a.Nodes = kit.Without(a.Nodes, p)
