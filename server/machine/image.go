@@ -112,7 +112,20 @@ func (o *Object) freeze(db int) Frozen {
 }
 
 // take adds o, which the walk has not reached, before it changes.
-func (img *Image) take(o *Object) { img.add(o, o.home.frozen) }
+func (img *Image) take(o *Object) {
+	if len(img.ready.encoded) > maxReadyBytes && o.counted > frozenBytes {
+		img.ready.frozen = append(img.ready.frozen, o.freeze(o.home.frozen))
+		return
+	}
+	img.add(o, o.home.frozen)
+}
+
+// Nobody takes the keys while a transaction runs. Beyond maxReadyBytes, copies of all that it deletes
+// could fill the memory, so a key is frozen if it is larger than what that takes.
+const (
+	maxReadyBytes = 1 << 20
+	frozenBytes   = 320
+)
 
 func (img *Image) add(o *Object, db int) {
 	if o.counted > mostEncoded || o.kind == TypeStream && o.Stream.HasBundles() {
