@@ -28,10 +28,14 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 			return err
 		}
 	}
-	err := b.memoryRefuses(c.shard.Machine, c.s.DB)
-	if err == nil {
-		return nil
+	if err := b.memoryRefuses(c.shard.Machine, c.s.DB); err != nil && !b.passesMemory(c, spec, err) {
+		return err
 	}
+	return nil
+}
+
+// passesMemory is passes for the limit that err names.
+func (b *backPressure) passesMemory(c *call, spec *command.Spec, err error) bool {
 	stage, limit := room.Full, room.Container
 	switch {
 	case errors.Is(err, resp.ErrOOM):
@@ -40,10 +44,7 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 		limit = room.Pages
 		stage = memwatch.PagesStage(b.memory)
 	}
-	if b.passes(c, spec, stage, limit) {
-		return nil
-	}
-	return err
+	return b.passes(c, spec, stage, limit)
 }
 
 // memoryRefuses is Watch.MemoryRefuses, or its answer at the beginning of the running transaction.
@@ -64,7 +65,7 @@ func (b *backPressure) passes(c *call, spec *command.Spec, stage room.Stage, lim
 		return v == room.Runs ||
 			v&room.IfAcks != 0 && acks ||
 			v&room.IfUnbundled != 0 && b.space.LendsToRecords() ||
-			v&room.IfListBacklog != 0 && b.lists.hasFreed(c.shard.Machine, b.memory, b.clock.uptime) ||
+			v&room.IfListBacklog != 0 && b.lists.hasFreed(c.shard.Machine, limit, b.memory, b.clock.uptime) ||
 			v&room.IfSmall != 0 && b.scripts.judgeAtEnd(c) ||
 			v&room.IfDrains != 0 && b.drains(c)
 	}

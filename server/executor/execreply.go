@@ -58,7 +58,12 @@ func (r *execReply) begin() {
 	r.last, r.lastGap = r.from, r.fromGap
 }
 
-// keep is called after each command. It reports false if it has replaced the reply by an error.
+// isShort reports whether keep can be left out, as it can for most transactions.
+func (r *execReply) isShort() bool {
+	return r.writes && len(r.w.Buf)-r.last < gapBytes && len(r.w.Gaps) == r.lastGap
+}
+
+// keep is called after a command. It reports false if it has replaced the reply by an error.
 func (r *execReply) keep(spec *command.Spec) (kept bool) {
 	w := r.w
 	r.commands--

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/streamd/streamd/resp"
@@ -18,7 +19,12 @@ const (
 	replyFactor = 64
 	// freeReplyBytes is what the replies of a transaction may take however full the process is.
 	freeReplyBytes = 1 << 20
+	// frozenKeyBytes is what a running snapshot needs for a key that changes.
+	frozenKeyBytes = 640
 )
+
+// errAwaitsSnapshot means that a transaction may fit once the running snapshot is complete.
+var errAwaitsSnapshot = errors.New("a snapshot takes the memory")
 
 // execRoom asks for all memory of a writing transaction before it runs, because it cannot be undone.
 type execRoom struct {
@@ -27,13 +33,21 @@ type execRoom struct {
 	lends bool   // the reply of the admitted transaction has to refer to values, see mayLend
 }
 
-// admit returns an error unless the queue of c has room, or errAwaitsResults. It overwrites c.op.
+// admit returns an error unless the queue of c has room, or says what it awaits. It overwrites c.op.
 func (x *execRoom) admit(c *call) error {
-	s, ex := c.s, x.ex
+	s := c.s
 	x.lends = false
 	if command.Flags(s.QueueFlags)&command.Write == 0 || s.MultiDirty || s.WatchDirty {
 		return nil
 	}
+	if s.QueueBytes <= freeReplyBytes/replyFactor && x.allSmall(s.Queue) {
+		return nil
+	}
+	return x.ask(c)
+}
+
+func (x *execRoom) ask(c *call) error {
+	s, ex := c.s, x.ex
 	var text, copied int
 	if s.QueueBytes >= largeWrite {
 		text, copied = queuedText(c)
@@ -41,7 +55,7 @@ func (x *execRoom) admit(c *call) error {
 			return err
 		}
 	}
-	if large := x.hasLargeResult(c); large || x.mayOverflow(s) {
+	if large := !x.allSmall(s.Queue) && x.hasLargeResult(c); large || x.mayOverflow(s) {
 		if err := x.askForAll(c, int64(copied), large); err != nil {
 			return err
 		}
@@ -89,6 +103,10 @@ func (x *execRoom) askForAll(c *call, copied int64, large bool) error {
 	if !large {
 		asked = copied + room.ClearlyNeeded(x.ex.memory.OwnBudget().Limit, t.Peak)
 	}
+	saving := memwatch.Saving(x.ex.memory)
+	if saving {
+		asked += int64(min(t.Changed, int(c.shard.Machine.Len(c.s.DB)))) * frozenKeyBytes
+	}
 	answer := room.Granted
 	if asked > freeReplyBytes {
 		answer = x.ex.memory.Ask(room.Copies, asked)
@@ -96,6 +114,8 @@ func (x *execRoom) askForAll(c *call, copied int64, large bool) error {
 	switch {
 	case answer == room.Wait:
 		return errAwaitsResults
+	case answer == room.Refused && saving:
+		return errAwaitsSnapshot
 	case answer == room.Refused:
 		return errNoRoom(c.spec, true, size)
 	case result > 0 && !x.ex.memory.MajorityFits(c.shard.Machine, result):
@@ -106,17 +126,17 @@ func (x *execRoom) askForAll(c *call, copied int64, large bool) error {
 	return nil
 }
 
-// hasLargeResult reports whether a queued command would ask for its result.
-func (x *execRoom) hasLargeResult(c *call) bool {
-	for _, q := range c.s.Queue {
-		if spec := specOf(q); !x.small[spec.ID] && spec.Parse != nil {
-			return x.findLargeResult(c)
+func (x *execRoom) allSmall(queue []session.Queued) bool {
+	for i := range queue {
+		if spec := queue[i].Spec.(*command.Spec); !x.small[spec.ID] && spec.Parse != nil {
+			return false
 		}
 	}
-	return false
+	return true
 }
 
-func (x *execRoom) findLargeResult(c *call) (found bool) {
+// hasLargeResult reports whether a queued command would ask for its result.
+func (x *execRoom) hasLargeResult(c *call) (found bool) {
 	x.eachRequest(c, func(spec *command.Spec, r need.Request) {
 		movesOne := r.Op.Kind == machine.ListMove && spec.Arity > 0
 		x.small[spec.ID] = !need.Grows(r.Op.Kind) || movesOne

@@ -1,7 +1,9 @@
 package executor
 
 import (
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine"
@@ -109,10 +111,17 @@ func roomForCopies(ex *Executor, c *call, text, copies int) error {
 	return ex.pressure.askToWrite(c.spec, c.shard.Machine, size, followerCopies*int64(text), !c.s.Scripted)
 }
 
-// turnAwayLarge lets a command wait that got errAwaitsResults, and refuses it otherwise.
+// snapshotRetry is long, because each attempt estimates the transaction and collects garbage.
+const snapshotRetry = 500 * time.Millisecond
+
+// turnAwayLarge lets a command wait whose error says so, and refuses it otherwise.
 func turnAwayLarge(ex *Executor, c *call, err error) Outcome {
 	if err == errAwaitsResults {
 		return ex.pressure.awaitResults(c)
+	}
+	if errors.Is(err, errAwaitsSnapshot) {
+		ex.tasks.waitUntil(c, ex.uptime+snapshotRetry)
+		return Again
 	}
 	ex.reject(c.s, c.spec, err)
 	return Done

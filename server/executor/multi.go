@@ -149,7 +149,7 @@ func (ex *Executor) exec(c *call) {
 		}
 		s.W.Lends = lends && mayLend(c.spec)
 		ex.runTimed(c, shard.CostBytes(q.Args))
-		if !reply.keep(c.spec) {
+		if !reply.isShort() && !reply.keep(c.spec) {
 			ex.node.Stats.Error(s.W.LastError.Code())
 		}
 	}

@@ -55,16 +55,21 @@ func (g *scriptGrowth) note(c *call) {
 	}
 }
 
-// finishPause is how long no job is finished once one could not be. Otherwise a new measurement could
-// admit the script with which the worker then marks that job as failed.
-const finishPause = time.Second
+// The bounds move with each measurement of the heap. So once a job could not be finished, workers
+// pause unless the data is well below them.
+const (
+	// finishPause keeps out the script with which the worker then marks that job as failed.
+	finishPause = time.Second
+	// takePause is how long jobs must fit again before one is taken.
+	takePause = 20 * time.Second
+)
 
 // scriptBounds judges what scripts add to the data.
 type scriptBounds struct {
 	memory    *memwatch.Watch
 	clock     *batchClock
-	growth    scriptGrowth  // of the running script
-	resumesAt time.Duration // uptime at which the finishPause ends
+	growth    scriptGrowth                 // of the running script
+	resumesAt [room.NumRoles]time.Duration // uptime at which its pause ends
 
 	// All scripts of a transaction are judged by the memory at its beginning.
 	sampled    bool
@@ -146,14 +151,21 @@ func (b *scriptBounds) exceeds(role room.Role, grown int64) bool {
 		return false
 	}
 	excess := used - memwatch.ScriptDataBytes(b.memory, role)
-	if role != room.FinishesJob {
-		return excess > 0
+	now, overshoot := b.clock.uptime, room.OvershootBytes(b.memory.Budget().Limit)
+	switch {
+	case role == room.FinishesJob && excess > grown:
+		b.resumesAt[room.FinishesJob] = now + finishPause
+		b.resumesAt[room.TakesJob] = now + takePause
+	case role == room.TakesJob && excess > 0 && now < b.resumesAt[role]:
+		b.resumesAt[role] = now + takePause
 	}
-	if excess > grown {
-		b.resumesAt = b.clock.uptime + finishPause
+	switch {
+	case now < b.resumesAt[role]:
+		return excess > -overshoot
+	case role == room.FinishesJob:
+		return excess > overshoot
 	}
-	overshoot := role.Overshoot(b.memory.Budget().Limit)
-	return excess > overshoot || b.clock.uptime < b.resumesAt && excess > -overshoot
+	return excess > 0
 }
 
 // shrinkScripts drops the scripts that came with EVAL, if they stand in the way of writes.

@@ -72,6 +72,14 @@ func TestJobThatCannotFinishCannotFail(t *testing.T) {
 	if !finish("second", 5000) {
 		t.Error("the pause does not end")
 	}
+	r.leaveBelow(1000, boundOf(room.TakesJob))
+	for _, want := range []string{"undone", "runs"} {
+		if got := cellOf(t, r.client("a").sendAs("script", "RPOPLPUSH wait active; SET lock 1")); got != want {
+			t.Errorf("a worker that takes a job: %s, want %s", got, want)
+		}
+		r.tick(30_000)
+		r.leaveBelow(1000, boundOf(room.TakesJob))
+	}
 }
 
 func TestStatusTellsStoppedWorkersWhatToDelete(t *testing.T) {
@@ -166,6 +174,17 @@ func TestReadOnlyTransactionGivesWay(t *testing.T) {
 	if len(replies) != 5000 || string(replies[0].Text) != value || !strings.HasPrefix(replies[4999].String(), "-OOM") {
 		t.Errorf("%d replies: %.100v", len(replies), replies[max(len(replies)-1, 0):])
 	}
+}
+
+func TestWorkersOfListsStartAmongHoles(t *testing.T) {
+	r := newRig(t, "appendonly", "no")
+	r.client("a").repeat(40_000, "SET", "cache:#", "v")
+	r.client("a").repeat(20, "RPUSH", "celery", strings.Repeat("j", 100_000))
+	r.fillWithHoles()
+	if got := r.client("a").repeat(1, "RPUSH", "celery", "job"); !strings.Contains(got, "fragmented") {
+		t.Errorf("a producer: %s", got)
+	}
+	r.talk("b: SADD bindings celery\nb< :1")
 }
 
 func TestHolesRefuseOnlyScriptsThatProduce(t *testing.T) {

@@ -77,6 +77,12 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 	return ended && (w.process.full || w.pages.fullAt > 0) || b.on && written-b.checked > max(minKept, b.peak/heapChecks)
 }
 
+// Saving reports whether a snapshot is being written.
+func Saving(w *Watch) bool {
+	_, writing := w.host.SnapshotProgress()
+	return writing
+}
+
 // Brakes reports whether back pressure is on, so that commands that add data have to ask MayAdd.
 func (w *Watch) Brakes() bool { return w.backPressure.on }
 

@@ -29,6 +29,7 @@ const (
 type Transaction struct {
 	Peak       int64 // the most bytes that it needs at once
 	PeakResult int64 // the largest result of a write, which followers need too
+	Changed    int   // keys, of which a snapshot may have to keep the old values
 	Gaps       int   // in its reply
 
 	bytes   int64
@@ -101,6 +102,7 @@ func (t *Transaction) addWrite(r Request, shrinks bool) {
 		for _, key := range op.Args {
 			t.addDeletion(r, key)
 		}
+		t.Changed += len(op.Args)
 		return
 	case op.Kind == machine.XReadGroup, op.Kind == machine.XClaim, op.Kind == machine.XAutoClaim:
 		t.bytes += streamImageBytes
@@ -113,6 +115,7 @@ func (t *Transaction) addWrite(r Request, shrinks bool) {
 		t.addAsQuery(r, machine.LIndex, firstIndex)
 		return
 	}
+	t.Changed++
 	t.addChange(r, shrinks)
 }
 

@@ -49,11 +49,7 @@ const SmallScriptBytes = 1 << 10
 // BeyondPages returns how much scripts of a role may add once the Pages are full.
 func (r Role) BeyondPages(limit int64) int64 { return limit / 100 * (jobPercent + int64(r)) }
 
-// Overshoot returns by how much a script may exceed its DataBytes if it began below them. A worker
-// whose result is refused marks its job as failed, and that smaller write must not pass instead.
-func (r Role) Overshoot(limit int64) int64 {
-	if r == FinishesJob {
-		return limit / 100 * jobPercent
-	}
-	return 0
-}
+// OvershootBytes returns by how much a script that finishes a job may exceed its DataBytes if it began
+// below them. A worker whose result is refused marks its job as failed, and that smaller write must
+// not pass instead.
+func OvershootBytes(limit int64) int64 { return limit / 100 * jobPercent }

@@ -78,6 +78,7 @@ func TestBatchesAreAnsweredWhole(t *testing.T) {
 					batch = append(batch, strings.Fields(strings.ReplaceAll(command, "#", strconv.Itoa(n+1))))
 				}
 			}
+			c.Do("BGSAVE") // a snapshot keeps what the batch deletes
 			reply, failed := runTransaction(c, batch)
 			if failed > 0 || reply.Err() != nil && !b.mayAbort {
 				t.Errorf("%d commands have failed, and EXEC with %v", failed, reply.Err())
