@@ -1,6 +1,12 @@
 package capacity
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/streamd/streamd/tests/integration/internal/kit"
+)
 
 // programRow is a fixed program with a name.
 type programRow struct {
@@ -39,7 +45,25 @@ func jobsWithResults(resultBytes, results, jobs int) []programStep {
 	return []programStep{
 		repeated{command: "RPUSH jobs <n>", times: jobs},
 		scriptStep{parts: []repeated{{command: "LPOP jobs"}, store}, rounds: jobs},
-		repeated{command: "SAVE"},
+		saveStep{},
+	}
+}
+
+// saveStep is a SAVE that waits for an automatic snapshot.
+type saveStep struct{}
+
+func (saveStep) String() string { return "SAVE" }
+
+func (saveStep) play(r *programRun) error {
+	for {
+		reply, err := r.main.Do("SAVE")
+		if err != nil {
+			return err
+		}
+		if !strings.Contains(reply.String(), "already in progress") {
+			return r.note(reply)
+		}
+		kit.Pause(r.t.Context(), 100*time.Millisecond)
 	}
 }
 
