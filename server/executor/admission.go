@@ -14,7 +14,8 @@ import (
 	"github.com/streamd/streamd/server/shard"
 )
 
-// room.Decide says which commands run at a limit. This file asks it, and makes the checks that it names.
+// room.Decide says which commands run at a limit. This file asks it, and makes the checks that it
+// names.
 
 // roomToAdd returns the error for a command with DenyOOM, nil if it may run. spec describes the
 // command of c, or the first write of its script. It may overwrite c.op.

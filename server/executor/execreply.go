@@ -26,8 +26,8 @@ const (
 	cutBytes = 128
 )
 
-// execReply keeps the reply of a transaction within the memory of the process. Reads give way only if
-// the transaction writes nothing; for the others see execRoom.
+// execReply keeps the reply of a transaction within the memory of the process. Reads give way only
+// if the transaction writes nothing; for the others see execRoom.
 type execReply struct {
 	w      *resp.Writer
 	memory *memwatch.Watch

@@ -26,14 +26,16 @@ const (
 // errAwaitsSnapshot means that a transaction may fit once the running snapshot is complete.
 var errAwaitsSnapshot = errors.New("a snapshot takes the memory")
 
-// execRoom asks for all memory of a writing transaction before it runs, because it cannot be undone.
+// execRoom asks for all memory of a writing transaction before it runs, because it cannot be
+// undone.
 type execRoom struct {
 	ex    *Executor
 	small []bool // by Spec.ID: the command is known never to have a large result
 	lends bool   // the reply of the admitted transaction has to refer to values, see mayLend
 }
 
-// admit returns an error unless the queue of c has room, or says what it awaits. It overwrites c.op.
+// admit returns an error unless the queue of c has room, or says what it awaits. It overwrites
+// c.op.
 func (x *execRoom) admit(c *call) error {
 	s := c.s
 	x.lends = false
@@ -76,8 +78,8 @@ func (x *execRoom) mayOverflow(s *session.Session) bool {
 	return !memwatch.SurelyFits(x.ex.memory, copies+versions)
 }
 
-// queuedText returns the size of a transaction's arguments, and that of their copies in the log and in
-// the data. A script is taken to store its arguments.
+// queuedText returns the size of a transaction's arguments, and that of their copies in the log and
+// in the data. A script is taken to store its arguments.
 func queuedText(c *call) (text, copied int) {
 	for _, q := range c.s.Queue {
 		size, flags := textBytes(q.Args), specOf(q).Flags
@@ -98,10 +100,14 @@ func (x *execRoom) askForAll(c *call, copied int64, large bool) error {
 			t.Add(r, spec.Work, mayLend(spec))
 		}
 	})
-	size, result, gaps := t.Peak+copied, t.PeakResult, t.Gaps // so that t is garbage
-	asked := size + freeReplyBytes                            // the commands with large results ask again, and must pass
+	// The measurement must not find t alive.
+	size := t.Peak + copied
+	result := t.PeakResult
+	gaps := t.Gaps
+	limit := x.ex.memory.OwnBudget().Limit
+	asked := size + freeReplyBytes // commands with large results ask again, and must pass
 	if !large {
-		asked = copied + room.ClearlyNeeded(x.ex.memory.OwnBudget().Limit, t.Peak)
+		asked = copied + room.ClearlyNeeded(limit, t.Peak)
 	}
 	saving := memwatch.Saving(x.ex.memory)
 	if saving {
@@ -114,7 +120,7 @@ func (x *execRoom) askForAll(c *call, copied int64, large bool) error {
 	switch {
 	case answer == room.Wait:
 		return errAwaitsResults
-	case answer == room.Refused && saving:
+	case answer == room.Refused && saving && room.ResultFits(limit, x.ex.memory.Used(), size):
 		return errAwaitsSnapshot
 	case answer == room.Refused:
 		return errNoRoom(c.spec, true, size)

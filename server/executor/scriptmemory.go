@@ -50,7 +50,7 @@ func (g *scriptGrowth) note(c *call) {
 		if g.removed {
 			g.role = room.FinishesJob
 		}
-	case work == room.Deletions && cats&command.CatSortedSet == 0: // delayed jobs leave one before they are taken
+	case work == room.Deletions && cats&command.CatSortedSet == 0: // as due jobs leave one
 		g.removed = true
 	}
 }
@@ -108,7 +108,8 @@ func (b *scriptBounds) begin(r *runningScript) {
 	}
 }
 
-// judgeAtEnd begins the check room.IfSmall. A transaction must not be left with only its small scripts.
+// judgeAtEnd begins the check room.IfSmall. A transaction must not be left with only its small
+// scripts.
 func (b *scriptBounds) judgeAtEnd(c *call) bool {
 	g := &b.growth
 	g.mustBeSmall = !b.sampled
@@ -116,8 +117,8 @@ func (b *scriptBounds) judgeAtEnd(c *call) bool {
 	return g.mustBeSmall
 }
 
-// undoes returns the error for a finished script that has to be undone, or else nil. Its reply has so
-// many bytes.
+// undoes returns the error for a finished script that has to be undone, or else nil. Its reply has
+// so many bytes.
 func (b *scriptBounds) undoes(c *call, replied int) error {
 	grown := max(c.shard.Machine.SizeBytes()-b.growth.before, 0)
 	switch {

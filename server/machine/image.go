@@ -120,8 +120,8 @@ func (img *Image) take(o *Object) {
 	img.add(o, o.home.frozen)
 }
 
-// Nobody takes the keys while a transaction runs. Beyond maxReadyBytes, copies of all that it deletes
-// could fill the memory, so a key is frozen if it is larger than what that takes.
+// Nobody takes the keys while a transaction runs. Beyond maxReadyBytes, copies of all that it
+// deletes could fill the memory, so a key is frozen if it is larger than what that takes.
 const (
 	maxReadyBytes = 1 << 20
 	frozenBytes   = 320

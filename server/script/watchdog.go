@@ -218,8 +218,8 @@ func (d *watchdog) countArguments(n int) {
 	}
 }
 
-// unaskedBytes is the growth of the heap for which Run.Fits is not asked. A full process is slow, so
-// even the small scripts that drain it get a look.
+// unaskedBytes is the growth of the heap for which Run.Fits is not asked. A full process is slow,
+// so even the small scripts that drain it get a look.
 const unaskedBytes = 512 << 10
 
 // checkHeap ends the script if the process has no room for more bytes, even without its garbage.

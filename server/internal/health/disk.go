@@ -21,8 +21,8 @@ func (s *server) diskAdvice() string {
 		s.Host.UsedMemory()>>20, max(room.SnapshotRoom(s.disk.FreeBytes, s.env.DiskSizeBytes)>>20, 1), trim)
 }
 
-// roomAboveReserve evens out the cycle of snapshots. Otherwise a history that KEEP holds at its size
-// would cause a finding before each of them.
+// roomAboveReserve evens out the cycle of snapshots. Otherwise a history that KEEP holds at its
+// size would cause a finding before each of them.
 func (s *server) roomAboveReserve() int64 {
 	bytes := max(s.disk.FreeBytes-s.disk.ReserveBytes, 0)
 	if host, ok := s.Host.(interface{ DiskOutlook() *room.Outlook }); ok {

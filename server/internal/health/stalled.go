@@ -47,7 +47,8 @@ func rankReaders(list []memwatch.StalledReader, otherBytes int64) stalledReaders
 	return stalledReaders{list, all}
 }
 
-// stalledReaders returns none while maxmemory is the limit, because replies do not count against it.
+// stalledReaders returns none while maxmemory is the limit, because replies do not count against
+// it.
 func (s *server) stalledReaders() stalledReaders {
 	w := s.memory()
 	if w == nil || s.Host.MostMemory() == s.Settings.MaxMemory() {

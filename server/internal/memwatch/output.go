@@ -73,8 +73,8 @@ func (w *Watch) WatchReaders(r Readers) {
 	w.watchProcess(w.Used(), collector.ReadHeap())
 }
 
-// StalledReaders returns the stalled clients, and the live bytes that are not keys and values. Those
-// include all that the clients retain.
+// StalledReaders returns the stalled clients, and the live bytes that are not keys and values.
+// Those include all that the clients retain.
 func StalledReaders(w *Watch) (list []StalledReader, otherBytes int64) {
 	for _, r := range w.output.readers {
 		if reporter, ok := r.(stallReporter); ok {

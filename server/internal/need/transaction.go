@@ -24,8 +24,9 @@ const (
 	packedBytes = 512
 )
 
-// Transaction estimates the replies and results of a transaction from the data as it is before that.
-// It cannot foresee those of scripts, or of commands on values that the transaction itself makes.
+// Transaction estimates the replies and results of a transaction from the data as it is before
+// that. It cannot foresee those of scripts, or of commands on values that the transaction itself
+// makes.
 type Transaction struct {
 	Peak       int64 // the most bytes that it needs at once
 	PeakResult int64 // the largest result of a write, which followers need too
@@ -59,7 +60,8 @@ func NewTransaction(piece int) *Transaction {
 // IsLarge reports whether the op asks for its result, and may be refused.
 func (r Request) IsLarge() bool { return r.Bytes() >= room.MinAskedBytes && !r.Frees() }
 
-// Add counts the next op, and runs it if it is a query. lends is the resp.Writer.Lends of its reply.
+// Add counts the next op, and runs it if it is a query. lends is the resp.Writer.Lends of its
+// reply.
 func (t *Transaction) Add(r Request, work room.Work, lends bool) {
 	t.scratch.Lends = lends
 	switch op := r.Op; {
@@ -155,7 +157,8 @@ func (t *Transaction) addChange(r Request, shrinks bool) {
 	delete(t.shared, hash)
 }
 
-// copiesLittle reports whether a deletion takes from a list, a stream or a packed key, or leaves nothing.
+// copiesLittle reports whether a deletion takes from a list, a stream or a packed key, or leaves
+// nothing.
 func (r Request) copiesLittle(o *machine.Object) bool {
 	if o == nil || o.Items == nil || o.Type() == machine.TypeList {
 		return true

@@ -41,7 +41,7 @@ const (
 	IfAcks                            // its transaction acknowledges an entry
 	IfUnbundled                       // the server is a node of a cluster, and has no bundles
 	IfLastRoom                        // it fits into the end of the log's last segment
-	IfSmall                           // its script runs alone and adds little, as a report of progress does: see SmallScriptBytes
+	IfSmall                           // its script runs alone and adds little, see SmallScriptBytes
 )
 
 // Decide returns what work may do while a limit is at a stage.

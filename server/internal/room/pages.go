@@ -3,9 +3,9 @@ package room
 // Deleted values leave holes in the pages of the heap, which only values of a similar size can use.
 // So the occupied pages can fill a container in which few bytes are live.
 
-// PageBytes returns how much of a limit may be occupied after a collection while producers add data.
-// They stop just short of Registrations. Data that regrows to its former size is likely to use the
-// holes, so it may take half of what lies between.
+// PageBytes returns how much of a limit may be occupied after a collection while producers add
+// data. They stop just short of Registrations. Data that regrows to its former size is likely to
+// use the holes, so it may take half of what lies between.
 func PageBytes(limit int64, regrows bool) int64 {
 	bytes := min(limit/100*(temporaryPercent-jobPercent), max(limit-minHeadroom/2, limit/4*3))
 	if regrows {

@@ -9,8 +9,8 @@ func ResultFits(limit, inUse, size int64) bool {
 	return limit <= 0 || inUse+size <= limit/100*(temporaryPercent+criticalPercent)
 }
 
-// ClearlyNeeded returns the part of the estimated replies of a transaction that has to fit. In doubt it
-// runs, because that may be how a full server drains.
+// ClearlyNeeded returns the part of the estimated replies of a transaction that has to fit. In
+// doubt it runs, because that may be how a full server drains.
 func ClearlyNeeded(limit, estimate int64) int64 {
 	return estimate - min(estimate/2, limit/100*jobPercent)
 }

@@ -17,12 +17,12 @@ const (
 // jobPercent is how much scripts that take jobs may add to the stage Critical.
 const jobPercent = 2
 
-// lentPercent is how much more they may take of a small process, where minHeadroom exceeds the usual
-// share. BullMQ stores results, so its data may have to grow before it shrinks.
+// lentPercent is how much more they may take of a small process, where minHeadroom exceeds the
+// usual share. BullMQ stores results, so its data may have to grow before it shrinks.
 const lentPercent = 3
 
-// ScriptDataBytes returns the size of keys and values above which a script that has added to them is
-// undone.
+// ScriptDataBytes returns the size of keys and values above which a script that has added to them
+// is undone.
 func (b Budget) ScriptDataBytes(takesJob bool) int64 {
 	switch {
 	case b.Limit == 0:
@@ -42,14 +42,14 @@ func (r Role) DataBytes(b Budget) int64 {
 	return b.ProcessBytes + b.Limit/100*(temporaryPercent-dataPercent)
 }
 
-// SmallScriptBytes bounds the additions of a script that is not taken for a producer while the Pages
-// are full. From Overfull on, it must add no key either.
+// SmallScriptBytes bounds the additions of a script that is not taken for a producer while the
+// Pages are full. From Overfull on, it must add no key either.
 const SmallScriptBytes = 1 << 10
 
 // BeyondPages returns how much scripts of a role may add once the Pages are full.
 func (r Role) BeyondPages(limit int64) int64 { return limit / 100 * (jobPercent + int64(r)) }
 
-// OvershootBytes returns by how much a script that finishes a job may exceed its DataBytes if it began
-// below them. A worker whose result is refused marks its job as failed, and that smaller write must
-// not pass instead.
+// OvershootBytes returns by how much a script that finishes a job may exceed its DataBytes if it
+// began below them. A worker whose result is refused marks its job as failed, and that smaller
+// write must not pass instead.
 func OvershootBytes(limit int64) int64 { return limit / 100 * jobPercent }

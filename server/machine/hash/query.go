@@ -24,8 +24,8 @@ func valueOf(h *T, field []byte) (value []byte, found bool) {
 	return value, found
 }
 
-// A reply that refers to a value retains its block. That is worth it from minSharedValue bytes on, or
-// if the hash has at most maxSharedHash.
+// A reply that refers to a value retains its block. That is worth it from minSharedValue bytes on,
+// or if the hash has at most maxSharedHash.
 const (
 	minSharedValue = 4 << 10
 	maxSharedHash  = 8 << 10

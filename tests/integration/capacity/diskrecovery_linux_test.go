@@ -11,7 +11,8 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// fill adds jobs until the disk has refused them for a while. It reports whether a finding came first.
+// fill adds jobs until the disk has refused them for a while. It reports whether a finding came
+// first.
 func (q *keptQueue) fill() (warned bool) {
 	for q.refused < 100*keptPerMiB {
 		q.addJobs()

@@ -87,8 +87,8 @@ func TestBatchesAreAnsweredWhole(t *testing.T) {
 	}
 }
 
-// TestServersStartAfterTheLastFinishedJob: scripts that finish jobs fill a server further than anything
-// else does.
+// TestServersStartAfterTheLastFinishedJob: scripts that finish jobs fill a server further than
+// anything else does.
 func TestServersStartAfterTheLastFinishedJob(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
 	const finish = "redis.call('LREM', 'active', 1, 'x') redis.call('HSET', KEYS[1], 'f', ARGV[1])"
