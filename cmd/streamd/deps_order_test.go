@@ -77,6 +77,7 @@ server/machine/bitmap, server/machine/geo, server/machine/longdouble < server/co
 NONE < internal/clusterclock
 internal/clusterclock < cluster
 server/session, server/machine/streams, internal/clusterclock < server/internal/health
+server/internal/memwatch < server/internal/health
 server/command, server/machine/types, server/internal/health < server/admin
 server/command, server/machine/set, server/origin, server/shard < server/follow
 server/internal/memwatch, internal/workers < server/follow

@@ -54,7 +54,7 @@ func budgets() []mutant {
 		},
 		{
 			name: "workers cannot start at the disk's reserve", pkg: "server", test: "TestWorkersAtReserve",
-			edits: []edit{{table, "w != Additions &&", "w != Additions && w != Starts &&"}},
+			edits: []edit{{table, "w != Redrives &&", "w != Redrives && w != Starts &&"}},
 		},
 		{
 			name: "the disk keeps no room for the next snapshot", pkg: "server/internal/room", test: "TestDiskBudget",

@@ -46,7 +46,7 @@ func TestHolesRefuseProducersFirst(t *testing.T) {
 	for _, l := range []memoryLimit{{128 << 20, true, false}, {512 << 20, true, false}, {256 << 20, true, true}} {
 		t.Run(fmt.Sprint(l.bytes>>20, " MiB, cluster ", l.cluster), func(t *testing.T) {
 			nodes, c := l.start(t)
-			makeHoles(c, l.bytes/2)
+			deleted := makeHoles(c, l.bytes/2)
 			addUntilRefused(c, "RPUSH jobs", holesJobBytes)
 			c.WantText("fragmented", "INFO checks")
 			for n := range 1000 {
@@ -70,7 +70,7 @@ func TestHolesRefuseProducersFirst(t *testing.T) {
 				}
 			}
 			cured := &leaderClient{Client: c.leader().Client(), leader: c.leader}
-			onCache(cured, rand.Perm(l.bytes/10/holesJobBytes), "SET", strings.Repeat("v", holesJobBytes))
+			onCache(cured, deleted[:l.bytes/10/holesJobBytes], "SET", strings.Repeat("v", holesJobBytes))
 		})
 	}
 }
