@@ -49,7 +49,9 @@ func newExecReply(s *session.Session, memory *memwatch.Watch) execReply {
 
 // mayLend reports whether a command of a large transaction gets resp.Writer.Lends. The copy of a
 // value could not use the hole that its deletion leaves.
-func mayLend(spec *command.Spec) bool { return spec.Cats&(command.CatString|command.CatHash) != 0 }
+func mayLend(spec *command.Spec) bool {
+	return spec.Cats&(command.CatString|command.CatHash) != 0 || spec.Name == "dump"
+}
 
 // begin writes the head of the reply.
 func (r *execReply) begin() {

@@ -59,12 +59,40 @@ func (m *Machine) queryDump(op *Op, w *resp.Writer) Result {
 		return 0
 	}
 	m.Touch(o)
+	if w.Full() && w.Lends && mayDumpLate(o) {
+		w.Buf = append(w.Buf, '$') // a gap cannot begin a reply
+		w.PutOff(&lateDump{o.freeze(op.DB)})
+		return 0
+	}
 	f := o.view(op.DB)
 	if m.undelays(o, op) {
 		f.undelay(m.readMS, m.NodeLimits())
 	}
 	payload, err := f.payload(&m.params, op.Flags)
 	return answerPayload(w, payload, err)
+}
+
+// maxLateDumpBytes bounds the value of a lateDump, whose payload is sent in one piece.
+const maxLateDumpBytes = 64 << 10
+
+// mayDumpLate reports whether a lateDump of o saves memory, and cannot fail.
+func mayDumpLate(o *Object) bool {
+	switch o.kind {
+	case TypeString, TypeHash, TypeList, TypeSet, TypeZSet:
+		return o.counted > frozenBytes && o.counted < maxLateDumpBytes
+	default:
+		return false
+	}
+}
+
+// lateDump makes a payload when it is sent, so that a long transaction copies no value.
+type lateDump struct{ value Frozen }
+
+// Append writes the bulk string behind its first byte.
+func (d *lateDump) Append(w *resp.Writer, _ int) (more bool) {
+	payload, _ := d.value.payload(nil, 0)
+	w.Buf = fmt.Appendf(w.Buf, "%d\r\n%s\r\n", len(payload), payload)
+	return false
 }
 
 // payload returns the answer of a Dump with these flags.

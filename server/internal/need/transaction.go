@@ -215,7 +215,7 @@ func (t *Transaction) addGap(r Request, key []byte, textBytes int) {
 	switch {
 	case textBytes > 0:
 		t.bytes += referenceBytes
-	case r.Op.Kind.ReadsEntries():
+	case r.Op.Kind.ReadsEntries() && r.Op.Kind != machine.Dump:
 		t.bytes += streamImageBytes
 	default:
 		t.bytes += imageBytes
