@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"errors"
 	"context"
 	"log/slog"
 	"slices"
@@ -243,7 +244,7 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 		ex.space.Payment.Arrives(room.Additions)
 		if err := ex.pressure.refuses(ex.shards[0].Machine, 0); err == resp.ErrOOM {
 			return errScriptOOM
-		} else if err != nil {
+		} else if !errors.Is(err, memwatch.ErrPagesFull) { // the script's writes tell whether it is a producer
 			return err
 		}
 	}

@@ -74,7 +74,7 @@ func TestJobThatCannotFinishCannotFail(t *testing.T) {
 	}
 	r.leaveBelow(1000, boundOf(room.TakesJob))
 	for _, want := range []string{"undone", "runs"} {
-		if got := cellOf(t, r.client("a").sendAs("script", "RPOPLPUSH wait active; SET lock 1")); got != want {
+		if got := cellOf(t, r.client("a").sendAs("script", "LREM active 1 1; HSET job:1 result 1")); got != want {
 			t.Errorf("a worker that takes a job: %s, want %s", got, want)
 		}
 		r.tick(30_000)
@@ -130,6 +130,12 @@ func TestWritingTransactionIsWholeOrRefused(t *testing.T) {
 		{"HSET # f", "HGETALL #; DEL #", times, true},
 		{"HSET # f", "HGET # f; HDEL # f", times, true},
 		{"SET #", "GET #; DEL #", times, true},
+		{"SET #", "DUMP #; DEL #", times, true},
+		{"HSET # f", "DUMP #; HDEL # f", times, true},
+		{"RPUSH #", "DUMP #; DEL #", times, true},
+		{"SADD #", "DUMP #; DEL #", times, true},
+		{"ZADD # 1", "DUMP #; DEL #", times, true},
+		{"SET #", "DUMP #; SETRANGE # 0 new", times, false},
 		{"SET #", "GETEX # EX 100", times, true},
 		{"SET #", "MGET # none; SET # new GET", times, true},
 		{"HSET h #", "HGET h #; HDEL h #", times, false},
@@ -185,6 +191,35 @@ func TestWorkersOfListsStartAmongHoles(t *testing.T) {
 		t.Errorf("a producer: %s", got)
 	}
 	r.talk("b: SADD bindings celery\nb< :1")
+}
+
+func TestHolesJudgeAScriptWithFlagsByItsWrites(t *testing.T) {
+	r := newRig(t, "appendonly", "no")
+	a, job := r.client("a"), strings.Repeat("j", 2000)
+	a.repeat(1, "RPUSH", "wait", "1")
+	r.fillWithHoles()
+	r.talk(`a: EVAL "#!lua\nredis.call('RPOPLPUSH','wait','active') return 1" 0` + "\na< :1")
+	r.say("a", `EVAL "#!lua\nreturn redis.call('RPUSH','wait',ARGV[1])" 0 `+job)
+	if got := fmt.Sprint(a.heard()); !strings.Contains(got, "fragmented") {
+		t.Errorf("a producer: %s", got)
+	}
+}
+
+func TestResultsThatFillHolesStopNoWorker(t *testing.T) {
+	r := newRig(t, "appendonly", "no")
+	a := r.client("a")
+	a.repeat(1, "RPUSH", "wait", "1")
+	r.fillWithHoles()
+	r.memory = r.memory * 92 / 90
+	r.tick(1100)
+	if got := a.repeat(1, "RPUSH", "wait", "2"); !strings.Contains(got, "fragmented") {
+		t.Fatalf("a producer: %s", got)
+	}
+	r.locked(func() { r.ex.Memory().CountBundles(r.memory / 10) }) // data that takes no page
+	r.tick(1100)
+	if got := cellOf(t, a.sendAs("script", "RPOPLPUSH wait active; SET lock 1")); got != "runs" {
+		t.Errorf("the end of a job: %s", got)
+	}
 }
 
 func TestHolesRefuseOnlyScriptsThatProduce(t *testing.T) {

@@ -26,7 +26,7 @@ type pageWatch struct {
 	collected int64 // at the last collection
 	peak      int64 // the largest that has fitted since room.PagesDrained
 	keptAt    int64 // from which finished entries go early; 0: there are none
-	fullAt    int64 // when the pages became full; 0: they are not
+	fullAt    int64 // when the pages became full, plus what has gone into holes; 0: they are not
 
 	checkedMS int64
 	refusedMS int64
@@ -48,6 +48,9 @@ func (p *pageWatch) measure(used int64) (fit bool) {
 	fit = p.limit == 0 || inUse <= p.maxBytes(used)
 	if fit {
 		p.fullAt = 0
+	}
+	if p.fullAt > 0 {
+		p.fullAt = max(p.fullAt, used-(inUse-room.PageBytes(p.limit, false)))
 	}
 	p.near = p.limit > 0 && p.occupied > p.limit/2 || p.fullAt > 0
 	return fit
