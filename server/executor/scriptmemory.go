@@ -30,6 +30,7 @@ type scriptGrowth struct {
 
 	mustBeSmall bool // see room.IfSmall
 	addedBytes  int  // in the arguments of its additions
+	enqueues    bool // one of them is not of room.Records
 	keysBefore  int64
 }
 
@@ -37,6 +38,7 @@ type scriptGrowth struct {
 func (g *scriptGrowth) note(c *call) {
 	if g.mustBeSmall && c.spec.Flags&command.DenyOOM != 0 {
 		g.addedBytes += textBytes(c.args)
+		g.enqueues = g.enqueues || classOf(c.spec) != room.Records
 	}
 	if g.role != room.NoJob {
 		return
@@ -137,7 +139,9 @@ func (b *scriptBounds) undoes(c *call, replied int) error {
 // isSmall lets reports of progress pass as long as jobs can be finished, or else each would fail.
 func (b *scriptBounds) isSmall(c *call) bool {
 	addsKey := c.shard.Machine.Len(c.s.DB) > b.growth.keysBefore
-	if b.growth.addedBytes > room.SmallScriptBytes || addsKey && memwatch.PagesStage(b.memory) > room.Full {
+	stage := memwatch.PagesStage(b.memory)
+	large := b.growth.addedBytes > room.SmallScriptBytes && (b.growth.enqueues || stage > room.Full)
+	if large || addsKey && stage == room.Critical {
 		return false
 	}
 	return b.memory.Used() <= memwatch.ScriptDataBytes(b.memory, room.FinishesJob)+room.RecordBytes

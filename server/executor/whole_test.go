@@ -2,10 +2,12 @@ package executor_test
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 )
@@ -222,6 +224,33 @@ func TestResultsThatFillHolesStopNoWorker(t *testing.T) {
 	}
 }
 
+func TestResultIsStoredBesideRefusedProducers(t *testing.T) {
+	r, text := newRig(t, "appendonly", "no"), strings.Repeat("r", 1900)
+	a := r.client("a")
+	a.repeat(1, "XADD", "jobs", "*", "f", "v")
+	r.fillWithHoles()
+	// The stage is narrow, and the heap of the tests can move out of it.
+	atFull := func(caller, command string) string {
+		for range 20 {
+			runtime.GC()
+			r.memory = collector.ReadProcess().InUse * 1000 / 885
+			r.tick(1100)
+			reply := a.sendAs(caller, command)
+			if memwatch.PagesStage(r.ex.Memory()) == room.Full {
+				return cellOf(t, reply)
+			}
+		}
+		return "another stage"
+	}
+	for _, caller := range []string{"plain", "transaction", "script"} {
+		for command, want := range map[string]string{"XADD jobs * f ": "-", "SET result ": "runs"} {
+			if got := atFull(caller, command+text); got != want {
+				t.Errorf("%s, %s: %s, want %s", command, caller, got, want)
+			}
+		}
+	}
+}
+
 func TestHolesRefuseOnlyScriptsThatProduce(t *testing.T) {
 	r := newRig(t)
 	a, job := r.client("a"), strings.Repeat("j", 2000)
@@ -239,7 +268,7 @@ func TestHolesRefuseOnlyScriptsThatProduce(t *testing.T) {
 	if got := a.sendAs("transaction", `EVAL "redis.call('INCR','id')" 0`); !strings.Contains(got, "fragmented") {
 		t.Errorf("a small part of a flow: %s", got)
 	}
-	r.locked(func() { r.ex.Memory().CountBundles(r.memory / 1000 * 35) })
+	r.locked(func() { r.ex.Memory().CountBundles(r.memory / 100 * 5) })
 	want("-", "INCR id; HSET job:2 data small")
 	want("undone", "RPOPLPUSH wait active; SET lock 1")
 	want("runs", "HSET job:1 progress "+job[:200])

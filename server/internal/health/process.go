@@ -37,6 +37,6 @@ func checkScriptedWorkers(s *server, found report) {
 		return
 	}
 	found("workers of BullMQ cannot begin a job for lack of memory",
-		"stop the producers. Then delete completed jobs and their results: repeat `queue.clean(0, 100, 'completed')` "+
-			"until it finds none, and call `queue.trimEvents(0)`. Or give the container or machine more memory")
+		"stop the producers. Then delete completed jobs and their results: call `queue.trimEvents(0)`, and repeat "+
+			"`queue.clean(0, 100, 'completed')` until it finds none, which may end with OOM. Or give the container or machine more memory")
 }

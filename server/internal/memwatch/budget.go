@@ -47,7 +47,7 @@ func ScriptDataBytes(w *Watch, role room.Role) int64 {
 	if !w.pages.near || !w.pages.full(w.Used()) {
 		return role.DataBytes(b)
 	}
-	if role == room.NoJob && PagesStage(w) == room.Overfull {
+	if role == room.NoJob && PagesStage(w) == room.Critical {
 		return 0
 	}
 	return min(role.DataBytes(b), w.pages.fullAt+role.BeyondPages(w.pages.limit))

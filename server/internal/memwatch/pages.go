@@ -84,8 +84,9 @@ func (p *pageWatch) full(used int64) bool {
 	switch {
 	case fits():
 	case p.fullAt > 0:
-		deleted := max(p.collected-used, 0)
-		return p.occupied-deleted > p.maxBytes(used) || !p.throttle.Retry(collector.Collect, fits)
+		mayFit := p.occupied-max(p.collected-used, 0) <= p.maxBytes(used)
+		grown := used-p.collected > room.RecordPageBytes(p.limit)/4 // perhaps into holes
+		return !mayFit && !grown || !p.throttle.Retry(collector.Collect, fits)
 	case p.occupied > p.maxBytes(used) && !p.throttle.Retry(collector.Collect, fits):
 		p.fullAt = used
 		return true
@@ -119,7 +120,7 @@ func PagesStage(w *Watch) room.Stage {
 	if p.fullAt == 0 {
 		return room.Ample
 	}
-	return room.PagesStage(p.limit, p.occupied, w.Used()-p.fullAt)
+	return room.PagesStage(p.limit, p.maxBytes(w.Used()), p.occupied, w.Used()-p.fullAt)
 }
 
 // SurelyFits reports whether so many bytes fit with much to spare. It measures nothing.

@@ -65,13 +65,15 @@ func commandInMemory(w Work, s Stage, l Limit, c Caller) Verdict {
 		return Bounded
 	case w == Deliveries, w == Changes, w == Acks, w == Deletions:
 		return Runs
-	case l == Pages && s == Full && w != Additions && w != Records: // only producers stop
+	case l == Pages && s < Critical && w != Additions && w != Records: // only producers stop
 		return Runs
-	case l == Pages && s == Full && c == Transaction && w == Additions:
+	case l == Pages && s == Full && c != Script && w == Records: // results may fit into the holes
+		return Runs
+	case l == Pages && s < Critical && c == Transaction && w == Additions:
 		return IfAcks
-	case l == Pages && s == Full && c == Transaction:
+	case l == Pages && s < Critical && c == Transaction:
 		return IfAcks | IfListBacklog
-	case l == Pages && c == Script && (s == Full || w == Records):
+	case l == Pages && c == Script && (s < Critical || w == Records):
 		return IfSmall
 	case c == Plain && (w == Redrives || w == Results || w == Starts):
 		return IfDrains

@@ -9,7 +9,7 @@ package room
 func PageBytes(limit int64, regrows bool) int64 {
 	bytes := min(limit/100*(temporaryPercent-jobPercent), max(limit-minHeadroom/2, limit/4*3))
 	if regrows {
-		bytes += limit / 100 * jobPercent / 2
+		bytes += RecordPageBytes(limit)
 	}
 	return bytes
 }
@@ -26,9 +26,16 @@ func PagesDrained(limit, occupied int64) bool {
 	return occupied < PageBytes(limit, false)/100*temporaryPercent
 }
 
-// PagesStage returns the stage of full pages, once the data has grown by so many more bytes.
-func PagesStage(limit, occupied, grown int64) Stage {
-	if grown > NoJob.BeyondPages(limit) || !ResultFits(limit, occupied, 0) {
+// RecordPageBytes returns how much Records may occupy beyond the bound for producers.
+func RecordPageBytes(limit int64) int64 { return limit / 100 * jobPercent / 2 }
+
+// PagesStage returns the stage of pages that have exceeded a bound, once the data has grown by so
+// many more bytes.
+func PagesStage(limit, bound, occupied, grown int64) Stage {
+	switch {
+	case grown > NoJob.BeyondPages(limit) || !ResultFits(limit, occupied, 0):
+		return Critical
+	case occupied > bound+RecordPageBytes(limit):
 		return Overfull
 	}
 	return Full
