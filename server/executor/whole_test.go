@@ -76,7 +76,7 @@ func TestJobThatCannotFinishCannotFail(t *testing.T) {
 	}
 	r.leaveBelow(1000, boundOf(room.TakesJob))
 	for _, want := range []string{"undone", "runs"} {
-		if got := cellOf(t, r.client("a").sendAs("script", "LREM active 1 1; HSET job:1 result 1")); got != want {
+		if got := cellOf(t, r.client("a").sendAs("script", "RPOPLPUSH wait active; SET lock 1")); got != want {
 			t.Errorf("a worker that takes a job: %s, want %s", got, want)
 		}
 		r.tick(30_000)
