@@ -10,7 +10,7 @@ import (
 // messages the program understands. docs/internals/format/cluster.md lists what each level
 // introduced. A release raises the level by one if it writes something that the previous release
 // cannot read.
-const FeatureLevel = 7
+const FeatureLevel = 8
 
 const (
 	// firstLevel is the level of a new cluster. It is also the level of release 0.1.0, which

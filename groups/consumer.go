@@ -11,10 +11,11 @@ type Consumer struct {
 	SeenMS   int64 // last attempt
 	ActiveMS int64 // last successful delivery or claim, -1 never
 
-	name    []byte // never changes; shared by copies
-	number  uint32 // index in Group.table, at least 1
-	pending int64
-	low     stream.ID // it owns nothing below; meaningful while pending > 0
+	name       []byte // never changes; shared by copies
+	number     uint32 // index in Group.table, at least 1
+	unloggedMS uint16 // see TriedMS
+	pending    int64
+	low        stream.ID // it owns nothing below; meaningful while pending > 0
 }
 
 // gain counts the pending entry id, which becomes the consumer's.
@@ -32,6 +33,8 @@ const consumerOverheadBytes = 112
 func (g *Group) See(c *Consumer, nowMS int64) {
 	g.mustOwn()
 	g.noteAsked()
+	g.oldestSeenMS = min(g.oldestSeenMS, nowMS)
+	c.unloggedMS = 0
 	if c.SeenMS = nowMS; g.ext != nil && g.IsSingle(c) {
 		g.ext.flow.lapsed = false
 	}
@@ -68,6 +71,7 @@ func (g *Group) ConsumerFrom(name string) (c *Consumer) {
 func (g *Group) AddConsumer(name []byte, nowMS int64) *Consumer {
 	g.mustOwn()
 	g.noteAsked()
+	g.oldestSeenMS = min(g.oldestSeenMS, nowMS)
 	c := &Consumer{SeenMS: nowMS, ActiveMS: -1, name: append([]byte{}, name...)}
 	if n := len(g.vacant); n > 0 {
 		c.number, g.vacant = g.vacant[n-1], g.vacant[:n-1]

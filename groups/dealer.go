@@ -476,6 +476,13 @@ func (g *Group) Offers(s *stream.Stream, consumer []byte, nowMS int64) bool {
 	return ok || f.NumUnlinked() > 0
 }
 
+// FlowIsBehind reports whether a read may have work to do in the flow, even if Offers is false.
+func (g *Group) FlowIsBehind(s *stream.Stream, nowMS int64) bool {
+	f := g.flowing()
+	return f != nil && (f.due() <= nowMS || !f.Rules().On() || f.looksAhead() && f.unseen(s) ||
+		g.last.Less(f.readTo(s, g.last)))
+}
+
 // flowDue returns when the flow of g has something to do, or a lower bound for that time.
 func (g *Group) flowDue(nowMS int64) int64 {
 	f := g.flowing()

@@ -38,6 +38,10 @@ type Group struct {
 	// dataSince: see DataSince. It is no part of the state: a group that was read from a snapshot has 0.
 	dataSince int64
 
+	// oldestSeenMS is a lower bound for the SeenMS of all consumers if it is positive. It is no part
+	// of the state either.
+	oldestSeenMS int64
+
 	verifiedTo stream.ID // see VerifiedTo
 
 	// zone holds the NACKed entries by the position at which they were given back; nil while there never was one.

@@ -248,9 +248,7 @@ func (g *Group) simple() bool { return g.flowing() == nil && !g.watched() }
 // restsUntil reports whether a watched group has no stuck entry, and loses no consumer before ms
 // unless it changes.
 func (g *Group) restsUntil(ms int64) bool {
-	return g.NumStuck() == 0 && !slices.ContainsFunc(g.table, func(c *Consumer) bool {
-		return c != nil && c.pending == 0 && c.SeenMS+g.Rules().ConsumerTTLMS < ms
-	})
+	return g.NumStuck() == 0 && len(g.Stale(ms-g.Rules().ConsumerTTLMS-1)) == 0
 }
 
 // indexBytes estimates the memory of a group in the index.

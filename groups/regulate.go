@@ -176,12 +176,7 @@ func (g *Group) SweepTo(s *stream.Stream) (readTo, goneTo stream.ID) {
 func (g *Group) settle(s *stream.Stream) (changed bool) {
 	g.mustOwn()
 	f := g.flowing()
-	last := f.Looked()
-	if oldest, ok := f.Oldest(); ok {
-		if last = f.Highest(); !last.Less(oldest) {
-			last = f.entryBefore(s, span{g.last, oldest})
-		}
-	}
+	last := f.readTo(s, g.last)
 	if changed = g.last.Less(last); changed {
 		g.moveLast(last)
 		g.entriesRead = -1 // Read computes it when it is needed
@@ -197,6 +192,18 @@ func (g *Group) settle(s *stream.Stream) (changed bool) {
 	g.ext.flow = nil
 	g.home.flows--
 	return true
+}
+
+// readTo returns how far a last-delivered-id may move without passing an unread entry.
+func (f *groupFlow) readTo(s *stream.Stream, last stream.ID) stream.ID {
+	switch oldest, ok := f.Oldest(); {
+	case !ok:
+		return f.Looked()
+	case f.Highest().Less(oldest):
+		return f.Highest()
+	default:
+		return f.entryBefore(s, span{last, oldest})
+	}
 }
 
 // entryBefore returns the last entry of s between two ids, or else the lower id.

@@ -127,6 +127,20 @@ const sweptAtOnce = 256
 // FreeNamesUpTo takes the names from the entries of the stream up to an id, and reports whether
 // there were any. If there are very many, it leaves a part of the work to SweepNames.
 func (s *Stream) FreeNamesUpTo(id ID) bool {
+	if !s.HasNamesUpTo(id) {
+		return false
+	}
+	x := s.ext.terms
+	x.freeTo = id
+	if s.lastID.Less(id) {
+		x.freeTo = s.lastID
+	}
+	x.sweep(sweptAtOnce)
+	return true
+}
+
+// HasNamesUpTo reports whether FreeNamesUpTo would change anything.
+func (s *Stream) HasNamesUpTo(id ID) bool {
 	if !s.HasNames() {
 		return false
 	}
@@ -134,12 +148,8 @@ func (s *Stream) FreeNamesUpTo(id ID) bool {
 	if s.lastID.Less(id) {
 		id = s.lastID
 	}
-	if first, _ := x.named.first(); id.Less(first) || !x.freeTo.Less(id) {
-		return false
-	}
-	x.freeTo = id
-	x.sweep(sweptAtOnce)
-	return true
+	first, _ := x.named.first()
+	return !id.Less(first) && x.freeTo.Less(id)
 }
 
 // SweepsNames reports whether SweepNames has something to do.

@@ -212,10 +212,8 @@ func (tw *timedWork) dueArgs(sh *shard.Shard, db int, key []byte) (waiting [][]b
 	if streams.WatchesReaders(sh.Machine, db, key) {
 		if q := tw.parked.byKey[session.WatchKey{DB: db, Key: string(key)}]; q != nil {
 			for _, l := range q.lines {
-				for _, p := range l.items {
-					if l.condition.kind == "" {
-						waiting = append(waiting, p.w.op.Group, p.w.op.Consumer)
-					}
+				if l.condition.kind == "" {
+					waiting = l.appendWaiting(waiting, sh.Machine.StreamAt(db, key), tw.clock.nowMS)
 				}
 			}
 		}

@@ -85,6 +85,7 @@ type line struct {
 	named     map[string][]*lineItem // the items by consumer; nil until firstOf is called
 	sieve     *sieve                 // nil without condition.filters
 	hint      int                    // for groups.Set.Dry
+	oldest    oldestWaiter
 }
 
 // firstOf returns the first waiter of a consumer, nil if the consumer does not wait in l.
@@ -162,6 +163,7 @@ func (l *line) Pop() any {
 	l.items = l.items[:last]
 	if last == 0 {
 		l.named, l.sieve = nil, nil
+		l.oldest = oldestWaiter{}
 	} else if l.named != nil {
 		l.unname(p)
 	}
@@ -232,6 +234,7 @@ func (p *parking) join(w *waiter) {
 			places[string(key)] = len(w.items)
 		}
 		l := p.lineFor(w, key, what)
+		l.oldest.seenMS = min(l.oldest.seenMS, p.clock.nowMS) // the clock may have gone back
 		w.items = append(w.items, lineItem{w: w, line: l, after: after, turn: p.turn, arg: i})
 		heap.Push(l, &w.items[len(w.items)-1])
 	}

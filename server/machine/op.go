@@ -63,6 +63,10 @@ type Context struct {
 	// Draft is the result of a STORE, made beforehand; nil: there is none.
 	Draft *Draft
 
+	// Narrowed lets an XREADGROUP leave keys out of the log if it changes only a recent seen-time in
+	// them. Apply appends the other keys to it, and makes them the op's. nil: all keys stay.
+	Narrowed *ReadKeys
+
 	// MaxDelayMS bounds how long an XADD may delay its entry (stream-max-delay); 0: no limit. The
 	// node that orders the log sets it, so every logged op was within it.
 	MaxDelayMS int64
@@ -98,6 +102,12 @@ type Context struct {
 
 	// WithErrors is WITHERRORS of XSEARCH, XREDRIVE and XGROUP DUE.
 	WithErrors bool
+}
+
+// ReadKeys has the Args and IDs of a read of streams.
+type ReadKeys struct {
+	Keys [][]byte
+	IDs  []stream.ID
 }
 
 // Outcome is what parsing, Apply and Query leave in an op for their caller, beside the reply and

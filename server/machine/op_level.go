@@ -1,11 +1,11 @@
 package machine
 
-// NewestLevel is the highest level that an op can need.
-const NewestLevel = newestVersion
+// NewestLevel is the highest level that decides which ops are logged.
+const NewestLevel = 8
 
 // Level returns the feature level (docs/internals/format/cluster.md) that a program needs to
-// understand op. Level n introduced op version n. Level may be called before the op's deadline is
-// made absolute.
+// understand op. Up to 7, level n introduced op version n.
+// Level may be called before the op's deadline is made absolute.
 func (op *Op) Level() int {
 	flags := op.Flags
 	op.Flags &^= Relative

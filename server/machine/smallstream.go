@@ -10,15 +10,33 @@ import (
 
 // A small stream that has not been used lately is a packedKey with this value:
 //
-//	StreamBody.DueMS, varint | stream, as AppendSmall writes it | groups, encoded
+//	head, varint | length and bytes of AppendTries | stream, by AppendSmall | groups, encoded
+//
+// The head is twice StreamBody.DueMS, plus 1 if the tries are there.
 //
 // The options in force are computed again when the stream is unpacked. A packed stream does not
 // record which rolled-out changes have reached it. The position of the walk (rollout.go) implies
 // that. A stream is not packed while that position would imply the wrong changes.
 
 func (b *StreamBody) appendPacked(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(b.DueMS))
+	tries := b.Groups.AppendTries(make([]byte, 0, 64))
+	dst = binary.AppendUvarint(dst, uint64(b.DueMS)<<1|uint64(min(len(tries), 1)))
+	if len(tries) > 0 {
+		dst = append(binary.AppendUvarint(dst, uint64(len(tries))), tries...)
+	}
 	return b.Groups.Encode(b.Stream.AppendSmall(dst))
+}
+
+// splitPacked separates the state of a packed stream from what only this node knows.
+func splitPacked(b []byte) (dueMS int64, tries, state []byte) {
+	head, n := binary.Uvarint(b)
+	b = b[n:]
+	size := uint64(0)
+	if head&1 != 0 {
+		size, n = binary.Uvarint(b)
+		b = b[n:]
+	}
+	return int64(head >> 1), b[:size], b[size:]
 }
 
 // sketchOf returns the sketch of a stream that is being packed.
@@ -32,12 +50,15 @@ func (m *Machine) sketchOf(o *Object) Sketch {
 }
 
 func unpackStream(o *Object, b []byte) {
-	dueMS, n := binary.Uvarint(b)
+	dueMS, tries, b := splitPacked(b)
 	body := newStreamBody()
-	body.DueMS = int64(dueMS)
-	body.Stream, b = stream.ReadSmall(b[n:])
+	body.DueMS = dueMS
+	body.Stream, b = stream.ReadSmall(b)
 	if _, err := body.Groups.Decode(b); err != nil {
 		panic("machine: the groups of a packed stream are damaged: " + err.Error())
+	}
+	if len(tries) > 0 {
+		body.Groups.DecodeTries(tries)
 	}
 	o.StreamBody = body
 }
@@ -45,8 +66,8 @@ func unpackStream(o *Object, b []byte) {
 // packedStream writes the value of a packed stream into a snapshot. The bytes are the same as for
 // the unpacked stream.
 func (x *objectWriter) packedStream(b []byte) {
-	_, n := binary.Uvarint(b)
-	x.small, b = stream.EncodeSmall(x.small[:0], b[n:])
+	_, _, b = splitPacked(b)
+	x.small, b = stream.EncodeSmall(x.small[:0], b)
 	x.chunkOf(x.small)
 	x.chunkOf(b)
 }
@@ -97,8 +118,8 @@ func (m *Machine) behind(d *database, p *packedKey, to uint32) bool {
 	seen := d.walk.seenAt(p.hash())
 	for i := range m.rollout.changes {
 		c := &m.rollout.changes[i]
-		// A stream that downtime affects has a due time, so the first byte of its value is not 0.
-		if after(c.number, seen) && !after(c.number, to) && (c.awayMS > 0 && p.value()[0] != 0 || applyTo(c.changed, p.key())) {
+		// A stream that downtime affects has a due time, so the first byte of its value exceeds 1.
+		if after(c.number, seen) && !after(c.number, to) && (c.awayMS > 0 && p.value()[0] > 1 || applyTo(c.changed, p.key())) {
 			return true
 		}
 	}

@@ -19,7 +19,7 @@ type Shedding struct {
 }
 
 // StreamDue makes the changes that are due in the stream at key, for at most DueBudget entries.
-// waiting has the group and consumer of each client that blocks in a read of the stream. StreamDue
+// waiting has the group and consumer of blocked readers that are to count as seen. StreamDue
 // reports whether more changes are due.
 func (s *Shard) StreamDue(db int, key []byte, waiting [][]byte, outOfMemory bool, nowMS int64) (more bool) {
 	return s.StreamDueWithin(db, key, waiting, outOfMemory, budget.TurnSteps, nowMS)

@@ -41,6 +41,9 @@ func (s *Shard) Stamp(kind machine.Kind, nowMS int64) int64 {
 // Propose stamps op, applies it, writes its reply to w and, if it changed anything, adds it to the
 // open frame.
 func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Result {
+	if op.Kind == machine.XReadGroup && op.Narrowed == nil && s.Level >= narrowLevel && s.staged == nil {
+		return s.proposeNarrowed(op, w, nowMS)
+	}
 	// An op that needs a draft gets a frame of its own, so that replicas can make a draft too
 	// before they apply the op.
 	alone := s.group != nil && !s.together && op.Draft.Slow()
@@ -80,6 +83,21 @@ func (s *Shard) Propose(op *machine.Op, w *resp.Writer, nowMS int64) machine.Res
 		_ = s.Commit()
 	}
 	return res
+}
+
+// narrowLevel is the feature level from which reads get machine.Context.Narrowed.
+const narrowLevel = 8
+
+// proposeNarrowed gives op its keys back afterwards, because it may wait or run again.
+func (s *Shard) proposeNarrowed(op *machine.Op, w *resp.Writer, nowMS int64) machine.Result {
+	keys, ids, kept := op.Args, op.IDs, &s.narrowed
+	defer func() {
+		op.Args, op.IDs, op.Narrowed = keys, ids, nil
+		clear(kept.Keys) // they refer to the client's input
+		kept.Keys, kept.IDs = kept.Keys[:0], kept.IDs[:0]
+	}()
+	op.Narrowed = kept
+	return s.Propose(op, w, nowMS)
 }
 
 // applyWithinRoom applies an op that adds data by itself, and bounds that data by the free memory.

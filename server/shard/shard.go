@@ -67,17 +67,18 @@ type Shard struct {
 	group    journal.Group   // the journal of a cluster; nil: the shard stands alone
 	joining  *pendingGroup   // the same again: what Join completes
 
-	lastMS   int64      // the newest time that an op was given; never goes back
-	frame    []byte     // the open frame: aof.HeaderSize bytes of room, then ops
-	together bool       // see KeepTogether
-	staged   *Staged    // of the op under way, see ProposeStaged
-	saved    savepoint  // see Savepoint
-	own      machine.Op // of decisions that the shard makes itself
-	changes  int64      // see Changes
-	failures int        // frames that could not be written
-	saveErr  error      // of the last snapshot
-	progress progress   // of snapshots
-	closing  bool       // a snapshot under way is given up
+	lastMS   int64            // the newest time that an op was given; never goes back
+	frame    []byte           // the open frame: aof.HeaderSize bytes of room, then ops
+	together bool             // see KeepTogether
+	staged   *Staged          // of the op under way, see ProposeStaged
+	saved    savepoint        // see Savepoint
+	own      machine.Op       // of decisions that the shard makes itself
+	narrowed machine.ReadKeys // scratch of proposeNarrowed
+	changes  int64            // see Changes
+	failures int              // frames that could not be written
+	saveErr  error            // of the last snapshot
+	progress progress         // of snapshots
+	closing  bool             // a snapshot under way is given up
 
 	bundles  *bundles.Store
 	durable  BundleHold // of the snapshot in log; only Snapshot.Write uses it, without the lock

@@ -92,6 +92,13 @@ func applyXReadGroup(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 	top, served := w.Begin(), 0
 	for i, key := range op.Args {
 		o, _ := lookupStream(m, op.DB, key)
+		if kept := op.Narrowed; kept != nil {
+			if d.skips(o, op.IDs[i], minIdle) {
+				continue
+			}
+			kept.Keys = append(kept.Keys, key)
+			kept.IDs = append(kept.IDs, op.IDs[i])
+		}
 		d.at, d.s, d.sets, d.g = i, o.Stream, o.Groups, changeGroup(m, o, op.Group)
 		if expireAll(m, op, key, o) {
 			d.changed, d.loud = true, true
@@ -121,6 +128,9 @@ func applyXReadGroup(m *machine.Machine, op *machine.Op, w *resp.Writer) machine
 		}
 		w.End(head, n)
 		served++
+	}
+	if op.Narrowed != nil {
+		op.Args, op.IDs = op.Narrowed.Keys, op.Narrowed.IDs
 	}
 	if served == 0 {
 		w.Rewind(start)

@@ -119,13 +119,7 @@ func (l *lifeOf) removeStale() (changed bool) {
 	if l.rules.ConsumerTTLMS == 0 {
 		return false
 	}
-	var stale [][]byte
-	l.g.Ascend(func(c *groups.Consumer) bool {
-		if c.Pending() == 0 && c.SeenMS+l.rules.ConsumerTTLMS <= l.op.AtMS {
-			stale = append(stale, c.Name())
-		}
-		return true
-	})
+	stale := l.g.Stale(l.op.AtMS - l.rules.ConsumerTTLMS)
 	for _, name := range stale {
 		l.g.DeleteConsumer(name)
 		l.m.Event(l.op.DB, 't', "xgroup-delconsumer", l.key)

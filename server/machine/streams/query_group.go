@@ -245,7 +245,7 @@ func infoFullConsumer(w *resp.Writer, g *groups.Group, c *groups.Consumer, count
 	w.Map(5)
 	w.BulkString("name")
 	w.Bulk(c.Name())
-	infoInt(w, "seen-time", c.SeenMS)
+	infoInt(w, "seen-time", c.TriedMS())
 	infoInt(w, "active-time", c.ActiveMS)
 	infoInt(w, "pel-count", c.Pending())
 	w.BulkString("pending")
@@ -292,7 +292,7 @@ func queryXInfoConsumers(m *machine.Machine, op *machine.Op, w *resp.Writer) mac
 		w.BulkString("name")
 		w.Bulk(c.Name())
 		infoInt(w, "pending", c.Pending())
-		infoInt(w, "idle", max(nowMS-c.SeenMS, 0))
+		infoInt(w, "idle", max(nowMS-c.TriedMS(), 0))
 		inactive := int64(-1)
 		if c.ActiveMS >= 0 {
 			inactive = max(nowMS-c.ActiveMS, 0)

@@ -1,0 +1,61 @@
+package groups
+
+import "encoding/binary"
+
+// MaxUnloggedMS bounds how far the last attempt of a consumer may be ahead of its SeenMS.
+const MaxUnloggedMS = 5000
+
+// TriedMS returns the last attempt that this node knows, even if it is not in the log. That time is
+// no part of the state, so only replies may use it.
+func (c *Consumer) TriedMS() int64 { return c.SeenMS + int64(c.unloggedMS) }
+
+// Try notes an attempt for TriedMS alone. It reports false if the attempt needs Group.See.
+func (c *Consumer) Try(nowMS int64) bool {
+	ahead := nowMS - c.SeenMS
+	if ahead < 0 || ahead >= MaxUnloggedMS {
+		return false
+	}
+	c.unloggedMS = uint16(ahead)
+	return true
+}
+
+// AppendTries appends the attempts that Encode leaves out, or nothing if there are none.
+func (x *Set) AppendTries(dst []byte) []byte {
+	end := len(dst)
+	for g := range x.Ascend {
+		for c := range g.Ascend {
+			dst = binary.AppendUvarint(dst, uint64(c.unloggedMS))
+			if c.unloggedMS != 0 {
+				end = len(dst)
+			}
+		}
+	}
+	return dst[:end]
+}
+
+// DecodeTries gives the result of AppendTries to a set that has just been decoded.
+func (x *Set) DecodeTries(src []byte) {
+	for g := range x.Ascend {
+		for c := range g.Ascend {
+			ms, n := binary.Uvarint(src) // 0 at the end
+			c.unloggedMS = uint16(ms)
+			src = src[n:]
+		}
+	}
+}
+
+// Stale returns the names of the consumers without pending entries that were last seen by ms. The
+// group must not belong to an image.
+func (g *Group) Stale(ms int64) (names [][]byte) {
+	if g.oldestSeenMS > max(ms, 0) {
+		return nil
+	}
+	g.oldestSeenMS = noTime
+	for c := range g.Ascend {
+		g.oldestSeenMS = min(g.oldestSeenMS, c.SeenMS)
+		if c.pending == 0 && c.SeenMS <= ms {
+			names = append(names, c.name)
+		}
+	}
+	return names
+}
