@@ -411,7 +411,8 @@ func (d *Dealer) CatchUp(g *Group, s *stream.Stream, nowMS int64, steps *int) (c
 		}
 		f.lookAtMS, d.changed = 0, true // End sets it again if there is more to index
 	}
-	*steps, g.home.freed = d.steps, true
+	*steps = d.steps
+	g.noteFreed()
 	return d.End()
 }
 

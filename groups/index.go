@@ -23,6 +23,7 @@ type index struct {
 	places  map[string]*indexEntry
 	touched *Group
 	at      *indexEntry // index entry of the touched group
+	freed   *Group      // see Set.TakeFreedGroup
 
 	read  *btrees.Tree[readItem] // all groups, ordered by how far they have read; idle ones come last
 	due   *btrees.Tree[timeItem] // groups with work to do, by a lower bound for its due time

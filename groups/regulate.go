@@ -76,13 +76,33 @@ func (x *Set) TakeFreed() bool {
 	return true
 }
 
+// TakeFreedGroup follows a TakeFreed that has reported true. It returns the only group with such an
+// entry, or nil if there may be several.
+func (x *Set) TakeFreedGroup() (g *Group) {
+	if x.index != nil {
+		g, x.index.freed = x.index.freed, nil
+	}
+	return g
+}
+
+func (g *Group) noteFreed() {
+	switch x := g.home; {
+	case x.index == nil:
+	case !x.freed:
+		x.index.freed = g
+	case x.index.freed != g:
+		x.index.freed = nil
+	}
+	g.home.freed = true
+}
+
 // flowChanged must be called after each change of the flow f.
 func (g *Group) flowChanged(f *groupFlow) {
 	size := f.SizeBytes() + int64(len(f.active))
 	g.charge(size - f.sizeBytes)
 	f.sizeBytes = size
 	if f.TakeFreed() || f.lazy() { // any change may make room in a full index
-		g.home.freed = true
+		g.noteFreed()
 	}
 }
 

@@ -38,7 +38,8 @@ func (g *Group) Lapse(nowMS int64) bool {
 		return false
 	}
 	g.mustOwn()
-	g.ext.flow.lapsed, g.home.freed = true, true
+	g.ext.flow.lapsed = true
+	g.noteFreed()
 	return true
 }
 
@@ -71,7 +72,8 @@ func (g *Group) leaveFlow(f *groupFlow, c *Consumer) {
 		f.Forget(at.Pending().ID)
 	}
 	if g.IsSingle(c) {
-		f.active, f.lapsed, g.home.freed = nil, false, true
+		f.active, f.lapsed = nil, false
+		g.noteFreed()
 	}
 	g.flowChanged(f)
 }

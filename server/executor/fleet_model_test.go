@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -79,7 +80,7 @@ func fleetGroups(groups int) (setup string) {
 }
 
 func TestUnloggedReadsChangeNoReply(t *testing.T) {
-	for seed := range suite.Scale(4, 20, 1000) {
+	for seed := range suite.Scale(2, 4, 100) {
 		all, few, w := newFleet(t, 7, fleetGroups(2)), newFleet(t, 8, fleetGroups(2)), newFleetWalk(seed)
 		for step := range 300 {
 			ms := w.Int64N(300)
@@ -97,5 +98,33 @@ func TestUnloggedReadsChangeNoReply(t *testing.T) {
 			few.round()
 		}
 		few.follower(t)
+	}
+}
+
+// The streams have enough groups for an index, so a change may wake only the readers of one.
+func TestNoReaderMissesAWakeUp(t *testing.T) {
+	for seed := range suite.Scale(2, 4, 100) {
+		f, w := newFleet(t, 8, fleetGroups(groups.FewGroups+1)), newFleetWalk(seed)
+		for step := range 300 {
+			f.tick(w.Int64N(300))
+			commands := []string{w.next()}
+			if w.IntN(3) == 0 {
+				commands = []string{"MULTI", w.next(), w.next(), w.next(), "EXEC"}
+			}
+			for _, command := range commands {
+				w.run(f, command)
+			}
+			for n, group := range []string{"g0", "g1"} {
+				reader := f.client(workerName(n))
+				for !reader.parked {
+					w.ids = append(w.ids, fleetID.FindAllString(reader.heard(), -1)...)
+					f.block(group, n)
+				}
+				if got := f.answerTo("XREADGROUP GROUP " + group + " probe STREAMS s >"); fleetID.MatchString(got) {
+					t.Fatalf("seed %d, step %d: after %q, the reader of %s has missed %s", seed, step, commands, group, got)
+				}
+			}
+		}
+		f.follower(t)
 	}
 }

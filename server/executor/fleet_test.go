@@ -165,3 +165,22 @@ func TestUnloggedTimeOutlastsPacking(t *testing.T) {
 	f.follower(t)
 	f.playLines("XINFO CONSUMERS s g => …:23000, …:20000, …:23000, …")
 }
+
+func TestAckTriesOnlyTheReadersOfItsGroup(t *testing.T) {
+	steps := func(groups int) int64 {
+		f := newFleet(t, machine.NewestLevel, fleetGroups(groups)+"XADD s 1-1 k a\nXADD s 1-2 k a")
+		for n := range groups {
+			f.block(fmt.Sprint("g", n), n)
+			f.block(fmt.Sprint("g", n), n)
+		}
+		before := f.node.Machine.Spent()
+		f.playLines("XACK s g0 1-1 => :1")
+		if got := f.client(workerName(0)).heard(); !strings.Contains(got, "1-2") {
+			t.Errorf("the reader got %s", got)
+		}
+		return f.node.Machine.Spent() - before
+	}
+	if few, many := steps(5), steps(500); many > 2*few {
+		t.Errorf("%d steps with 5 groups, and %d with 500", few, many)
+	}
+}

@@ -26,6 +26,12 @@ func (o *observer) Changed(db int, key []byte, c machine.Change) {
 	}
 }
 
+// GroupReady is Changed with machine.Ready, for the readers of one group.
+func (o *observer) GroupReady(db int, key, group []byte) {
+	o.Changed(db, key, 0)
+	o.ex.parked.wakeGroup(db, key, group)
+}
+
 // Flushed implements machine.Observer.
 func (o *observer) Flushed(db int) {
 	n := o.ex.node

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"bytes"
 	"container/heap"
 	"math"
 	"time"
@@ -121,6 +122,19 @@ func (p *parking) wakeKey(db int, key []byte, c machine.Change) {
 	p.wake(q, c)
 }
 
+// wakeGroup is wakeKey for the readers of one group.
+func (p *parking) wakeGroup(db int, key, group []byte) {
+	q := p.byKey[session.WatchKey{DB: db, Key: string(key)}]
+	if q == nil {
+		return
+	}
+	alone := q.ready == 0 || q.onlyGroup != nil && bytes.Equal(q.onlyGroup, group)
+	p.wake(q, machine.Ready)
+	if alone {
+		q.onlyGroup = group
+	}
+}
+
 // wake makes serveReady look at the waiters of a key.
 func (p *parking) wake(q *queue, c machine.Change) {
 	if before, n := q.ready, len(p.ready); p.node.Saved() && before|c != before {
@@ -130,6 +144,7 @@ func (p *parking) wake(q *queue, c machine.Change) {
 		p.ready = append(p.ready, q.key)
 	}
 	q.ready |= c
+	q.onlyGroup = nil
 }
 
 // reschedule makes the next tick try w, and the clients behind it.

@@ -20,6 +20,8 @@ type queue struct {
 	lines       []*line
 	byCondition map[waitCondition]*line // the lines; nil until there are more than fewLines
 	ready       machine.Change          // changes of the key since its waiters were last served
+	onlyGroup   []byte                  // the group to which those changes are confined; nil: none
+	claims      bool                    // a line may have CLAIM
 }
 
 // fewLines is how many lines a queue searches one by one. Most queues have a single line.
@@ -40,6 +42,7 @@ func (q *queue) find(what waitCondition) *line {
 
 func (q *queue) add(l *line) {
 	l.queue, l.pos = q, len(q.lines)
+	q.claims = q.claims && len(q.lines) > 0 || l.condition.minIdleMS >= 0
 	q.lines = append(q.lines, l)
 	switch {
 	case q.byCondition != nil:

@@ -165,6 +165,14 @@ const (
 // openLines fills parking.open with the lines of q that may be served if the key has the type kind.
 // It returns the line with a sieve apart from these, or nil.
 func (ex *Executor) openLines(q *queue, kind string) (filtered *line) {
+	open := &ex.parked.open
+	*open = (*open)[:0]
+	if q.onlyGroup != nil && !q.claims {
+		if l := q.find(waitCondition{group: string(q.onlyGroup), minIdleMS: -1}); l != nil {
+			*open = append(*open, l)
+		}
+		return nil
+	}
 	var routed *machine.Object // the stream, if many readers wait and its groups have filters
 	var newest stream.ID
 	if len(q.lines) > fewLines {
@@ -173,8 +181,6 @@ func (ex *Executor) openLines(q *queue, kind string) (filtered *line) {
 		}
 		ex.meter.Spend(len(q.lines) / linesPerStep)
 	}
-	open := &ex.parked.open
-	*open = (*open)[:0]
 	for _, l := range q.lines {
 		switch w := &l.condition; {
 		case w.kind != "" && w.kind != kind:

@@ -286,7 +286,7 @@ func (m *Machine) settled(o *Object) {
 	switch {
 	case o.kind == TypeStream && o.timed():
 		if m.Schedule(o); o.Groups.TakeFreed() {
-			m.ready(o)
+			m.ready(o, o.Groups.TakeFreedGroup())
 		}
 	case o.kind == TypeHash || o.kind == TypeSet:
 		o.listElements(o.Items.(Expiring).NextDue())

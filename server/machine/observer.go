@@ -31,3 +31,9 @@ type Observer interface {
 	// for.
 	Trouble(key []byte, what string)
 }
+
+// groupObserver is an Observer that can tell the readers of a stream apart.
+type groupObserver interface {
+	// GroupReady is Changed with Ready, for the readers of one group. That name never changes.
+	GroupReady(db int, key, group []byte)
+}

@@ -3,6 +3,7 @@ package machine
 import (
 	"slices"
 
+	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/internal/policy"
 )
 
@@ -185,18 +186,23 @@ func (m *Machine) catchUpTo(o *Object, to uint32) {
 	o.seen = to
 	m.policies, m.atMS = policies, atMS
 	if more {
-		m.ready(o)
+		m.ready(o, nil)
 	}
 }
 
-// ready tells the observer that clients who wait for o may be served.
-func (m *Machine) ready(o *Object) {
+// ready tells the observer that clients who wait for o may be served: those of one group, or
+// all if that is nil.
+func (m *Machine) ready(o *Object, only *groups.Group) {
 	if m.Observer == nil {
 		return
 	}
 	if db := slices.Index(m.dbs, o.home); db >= 0 {
 		m.readyKey = append(m.readyKey[:0], o.key...)
-		m.Changed(db, m.readyKey, Ready)
+		if observer, ok := m.Observer.(groupObserver); ok && only != nil {
+			observer.GroupReady(db, m.readyKey, only.Name())
+		} else {
+			m.Changed(db, m.readyKey, Ready)
+		}
 	}
 }
 
