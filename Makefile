@@ -1,4 +1,4 @@
-.PHONY: run build dist clients test suites list-suites check fuzz torture bench bench-release bench-workers bench-suite bench-cluster scale microbench profile pictures docs
+.PHONY: run build dist clients test suites list-suites check fuzz torture bench bench-release bench-workers bench-fleet bench-suite bench-cluster scale microbench profile pictures docs
 
 # The servers to compare with: make bench REDIS=path/redis-server,path/valkey-server NATS=path/nats-server
 # Without them, the installed ones. ONLY is a pattern for the names of the rows to renew.
@@ -59,6 +59,12 @@ bench-release: ## the cost of a write beside the last release: needs valgrind an
 bench-workers: build ## the speed of the worker libraries beside asynq, BullMQ and Celery
 	go run -C tests/queuebench . $(CURDIR)/bin/streamd redis-server
 	TESTS=all go test -C tests/integration/clients -run '^$$' -bench Libraries -benchtime 5x
+
+# VS is another streamd to compare with. All paths must be absolute.
+bench-fleet: ## the cost of a job with 500 waiting workers, into docs/benchmarks.md: 6 minutes, Linux
+	go build -o bin/streamd-plain ./cmd/streamd
+	go test ./tests/fleet -run Measure -v -timeout 1h -streamd $(CURDIR)/bin/streamd-plain \
+		-vs "$(VS)" -redis "$(REDIS)" -nats "$(NATS)" -out $(CURDIR)/docs/benchmarks.md
 
 bench-suite: build ## all loads of one server, into bin/benchmarks.md: half an hour, Linux
 	packaging/install-bench-tools
