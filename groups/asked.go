@@ -17,10 +17,8 @@ func (g *Group) askedMS() int64 {
 	if g.ext != nil {
 		asked = g.ext.askedMS
 	}
-	for _, c := range g.table {
-		if c != nil {
-			asked = max(asked, c.SeenMS)
-		}
+	for c := range g.peekAll {
+		asked = max(asked, c.SeenMS)
 	}
 	return asked
 }

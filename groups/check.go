@@ -100,7 +100,7 @@ func (ix *index) check(x *Set) (err error) {
 
 // check is Check for one group.
 func (g *Group) check() error {
-	c := counts{owned: make([]int64, len(g.table)+1)}
+	c := counts{owned: make([]int64, g.numbers()+1)}
 	for seg := g.firstSegment(); seg != nil; seg = g.segmentAfter(seg) {
 		if err := g.checkSegment(seg, &c); err != nil {
 			return fmt.Errorf("segment at %v: %w", seg.firstID(), err)
@@ -130,8 +130,9 @@ func (g *Group) check() error {
 	case c.sealed != sealed || c.aged != aged:
 		return fmt.Errorf("%d sealed and %v aged, counted %d and %v", sealed, aged, c.sealed, c.aged)
 	}
-	numbers := 0
-	for number, consumer := range g.table {
+	numbers, highest := 0, uint32(0)
+	for number := range uint32(g.numbers()) {
+		consumer := g.consumer(number)
 		if consumer == nil {
 			if c.owned[number] != 0 {
 				return fmt.Errorf("vacant number %d owns entries", number)
@@ -139,7 +140,8 @@ func (g *Group) check() error {
 			continue
 		}
 		numbers++
-		if consumer.number != uint32(number) || g.Consumer(consumer.name) != consumer {
+		highest = number
+		if consumer.number != number || g.Consumer(consumer.name) != consumer {
 			return fmt.Errorf("consumer %q is not found", consumer.name)
 		}
 		if consumer.pending != c.owned[number] {
@@ -147,7 +149,12 @@ func (g *Group) check() error {
 		}
 		c.sizeBytes += consumerOverheadBytes + int64(len(consumer.name))
 	}
-	if numbers != g.NumConsumers() || len(g.table) > 0 && numbers+len(g.vacant)+1 != len(g.table) {
+	vacant := 0
+	for v := g.vacant; v != nil; v = v.next {
+		vacant++
+		highest = max(highest, v.number)
+	}
+	if numbers != g.NumConsumers() || numbers+vacant != int(highest) {
 		return fmt.Errorf("%d consumers, counted %d", g.NumConsumers(), numbers)
 	}
 	c.sizeBytes += groupOverheadBytes + int64(len(g.name)) + zoneBytes*c.unowned
@@ -228,7 +235,7 @@ func (g *Group) checkSegment(seg *segment, c *counts) error {
 			}
 			wide[p.since] = true
 		}
-		if e.owner != 0 && g.table[e.owner] != nil && e.id.Less(g.table[e.owner].low) {
+		if e.owner != 0 && g.peek(e.owner) != nil && e.id.Less(g.peek(e.owner).low) {
 			return fmt.Errorf("%v is below the lowest of its owner", e.id)
 		}
 		if e.kind == retry {
@@ -242,7 +249,7 @@ func (g *Group) checkSegment(seg *segment, c *counts) error {
 			if id, ok := btrees.MapOf(g.zone).Get(uint64(e.since)); !ok || id != e.id {
 				return fmt.Errorf("%v is not in the zone", e.id)
 			}
-		} else if e.owner != 0 && (g.table[e.owner] == nil || seg.owners&ownerBit(e.owner) == 0) {
+		} else if e.owner != 0 && (g.peek(e.owner) == nil || seg.owners&ownerBit(e.owner) == 0) {
 			return fmt.Errorf("bad owner at %v", e.id)
 		}
 		c.owned[e.owner]++

@@ -120,7 +120,7 @@ func (e *encoder) group(g *Group, askedMS int64, counted Counters) {
 	e.id(g.last)
 	e.int(g.entriesRead)
 	e.uint(uint64(g.NumConsumers()))
-	place := make([]uint32, len(g.table)+1)
+	place := make([]uint32, g.numbers()+1)
 	n := uint32(0)
 	g.Ascend(func(c *Consumer) bool {
 		n++
@@ -300,7 +300,7 @@ func (d *decoder) group(g *Group) {
 			return
 		}
 		if e.owner != 0 {
-			g.table[e.owner].gain(e.id)
+			g.consumer(e.owner).gain(e.id)
 		}
 		g.countRetry(&e, 1)
 		g.put(&e)
@@ -311,8 +311,8 @@ func (d *decoder) group(g *Group) {
 			before.since = e.since
 		}
 	}
-	for i, c := range g.table {
-		if c != nil && uint64(c.pending) != claimed[i] {
+	for c := range g.peekAll {
+		if uint64(c.pending) != claimed[c.number] {
 			d.fail("pending counts disagree")
 			return
 		}

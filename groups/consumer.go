@@ -12,8 +12,9 @@ type Consumer struct {
 	ActiveMS int64 // last successful delivery or claim, -1 never
 
 	name       []byte // never changes; shared by copies
-	number     uint32 // index in Group.table, at least 1
+	number     uint32 // at least 1; see Group.consumer
 	unloggedMS uint16 // see TriedMS
+	epoch      uint64 // of the group that may change it, if it is in a page
 	pending    int64
 	low        stream.ID // it owns nothing below; meaningful while pending > 0
 }
@@ -55,13 +56,13 @@ func (g *Group) Consumer(name []byte) *Consumer {
 	if !ok {
 		return nil
 	}
-	return g.table[number]
+	return g.consumer(number)
 }
 
 // ConsumerFrom returns the first consumer whose name is name or behind it, nil if there is none.
 func (g *Group) ConsumerFrom(name string) (c *Consumer) {
 	btrees.MapOf(&g.names).Ascend(name, func(_ string, number uint32) bool {
-		c = g.table[number]
+		c = g.consumer(number)
 		return false
 	})
 	return c
@@ -72,17 +73,14 @@ func (g *Group) AddConsumer(name []byte, nowMS int64) *Consumer {
 	g.mustOwn()
 	g.noteAsked()
 	g.oldestSeenMS = min(g.oldestSeenMS, nowMS)
-	c := &Consumer{SeenMS: nowMS, ActiveMS: -1, name: append([]byte{}, name...)}
-	if n := len(g.vacant); n > 0 {
-		c.number, g.vacant = g.vacant[n-1], g.vacant[:n-1]
-		g.table[c.number] = c
+	c := &Consumer{SeenMS: nowMS, ActiveMS: -1, name: append([]byte{}, name...), epoch: g.epoch}
+	if v := g.vacant; v != nil {
+		c.number = v.number
+		g.vacant = v.next
 	} else {
-		if len(g.table) == 0 {
-			g.table = append(g.table, nil)
-		}
-		c.number = uint32(len(g.table))
-		g.table = append(g.table, c)
+		c.number = uint32(g.NumConsumers() + 1)
 	}
+	g.setConsumer(c.number, c)
 	if _, replaced := btrees.MapOf(&g.names).Set(text(c.name), c.number); replaced {
 		panic("groups: a consumer was added twice")
 	}
@@ -108,8 +106,8 @@ func (g *Group) DeleteConsumer(name []byte) (pending int64, existed bool) {
 		g.ext.askedMS = max(g.ext.askedMS, c.SeenMS) // as AskedMS goes on to say
 	}
 	btrees.MapOf(&g.names).Delete(text(name))
-	g.table[c.number] = nil
-	g.vacant = append(g.vacant, c.number)
+	g.setConsumer(c.number, nil)
+	g.vacant = &vacancy{c.number, g.vacant}
 	g.charge(-consumerOverheadBytes - int64(len(name)))
 	return pending, true
 }
@@ -117,5 +115,5 @@ func (g *Group) DeleteConsumer(name []byte) (pending int64, existed bool) {
 // Ascend calls visit for each consumer in bytewise order of the names until it returns false. Consumers must not be added
 // or deleted during the walk.
 func (g *Group) Ascend(visit func(*Consumer) bool) {
-	btrees.MapOf(&g.names).Scan(func(_ string, number uint32) bool { return visit(g.table[number]) })
+	btrees.MapOf(&g.names).Scan(func(_ string, number uint32) bool { return visit(g.consumer(number)) })
 }

@@ -69,7 +69,7 @@ func (c *PendingCursor) Next() bool {
 			c.seg = c.g.firstSegment()
 		}
 	}
-	if owner := c.owner; owner == 0 || c.g.table[owner] == nil || c.g.table[owner].pending != c.pending {
+	if owner := c.owner; owner == 0 || c.g.peek(owner) == nil || c.g.peek(owner).pending != c.pending {
 		c.left = -1
 	}
 	for c.seg != nil && c.left != 0 {

@@ -15,6 +15,9 @@ func TestConcurrentReadsOfImages(t *testing.T) {
 	x := New()
 	for n := range 3 {
 		g := x.Create(fmt.Appendf(nil, "g%d", n), stream.MinID, 0)
+		for i := range n * pageConsumers {
+			g.AddConsumer(fmt.Append(nil, i), 1)
+		}
 		c := g.AddConsumer([]byte("c"), 1)
 		for seq := range uint64(2000) {
 			g.Put(stream.ID{MS: 1, Seq: seq}, c, int64(seq), 1)

@@ -16,11 +16,13 @@ type Group struct {
 	last        stream.ID // last-delivered-id
 	entriesRead int64     // -1 unknown
 
-	// names finds a consumer's number; table holds the consumers by number, nil where a number is vacant. Number 0 is
-	// nobody. Invariant: a vacant number owns no pending entry, so that it may be given again.
+	// names finds a consumer's number; table and pages hold the consumers by number, nil where a
+	// number is vacant. Number 0 is nobody. Invariant: a vacant number owns no pending entry, so
+	// that it may be given again.
 	names  btrees.Map[string, uint32]
 	table  []*Consumer
-	vacant []uint32
+	pages  []*consumerPage
+	vacant *vacancy
 
 	pending int64 // all pending entries, NACKed ones included
 
@@ -145,20 +147,20 @@ func (g *Group) charge(sizeBytes int64) {
 }
 
 // copyFor returns the copy of a shared group that x may change. Segments and trees stay shared and are copied on their
-// own first change; consumers are few and small and are copied at once.
+// own first change; so are the consumers in pages.
 func (g *Group) copyFor(x *Set) *Group {
 	c := *g
 	c.home, c.epoch = x, x.epoch
 	c.names = *btrees.CopyMap(&c.names) // CopyMap writes to its argument, and an image may read g
 	c.table = make([]*Consumer, len(g.table))
-	slab := make([]Consumer, btrees.MapOf(&g.names).Len())
+	slab := make([]Consumer, min(g.NumConsumers(), tableConsumers-1))
 	for number, consumer := range g.table {
 		if consumer != nil {
 			slab[0] = *consumer
 			c.table[number], slab = &slab[0], slab[1:]
 		}
 	}
-	c.vacant = slices.Clone(g.vacant)
+	c.pages = slices.Clone(g.pages)
 	if g.sealed != nil {
 		c.sealed = btrees.Copy(g.sealed)
 	}

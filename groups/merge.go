@@ -13,7 +13,7 @@ func (g *Group) AddPending(from *Group) {
 }
 
 func (g *Group) addPending(from *Group, moved func(stream.ID) stream.ID) {
-	owners := make([]*Consumer, len(from.table))
+	owners := make([]*Consumer, from.numbers())
 	from.Ascend(func(c *Consumer) bool {
 		owners[c.number] = g.Consumer(c.name)
 		if owners[c.number] == nil {

@@ -367,6 +367,10 @@ func TestModel(t *testing.T) {
 	for seed := first; seed < first+8; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			m := newModel(seed)
+			for i := range seed % 4 * (tableConsumers - 2) { // so the busy consumers lie in pages
+				m.groups["g0"].consumers[fmt.Sprint(i)] = true
+				m.set.Get([]byte("g0")).AddConsumer(fmt.Append(nil, i), m.now)
+			}
 			for step := range 600 {
 				err := m.step()
 				if err == nil {

@@ -69,7 +69,7 @@ func (g *Group) unpack(e *entry) Pending {
 	if e.isStuck() {
 		p := Pending{ID: e.id, SinceMS: e.since & (stuckFrom - 1), Count: e.count, Retry: true, Stuck: Stuck(e.since >> stuckShift)}
 		if e.owner != 0 {
-			p.Owner = g.table[e.owner]
+			p.Owner = g.consumer(e.owner)
 		}
 		return p
 	}
@@ -79,7 +79,7 @@ func (g *Group) unpack(e *entry) Pending {
 		}
 		return Pending{ID: e.id, Count: e.count}
 	}
-	return Pending{ID: e.id, Owner: g.table[e.owner], SinceMS: e.since, Count: e.count, Retry: e.kind == retry}
+	return Pending{ID: e.id, Owner: g.consumer(e.owner), SinceMS: e.since, Count: e.count, Retry: e.kind == retry}
 }
 
 // Put makes id a pending entry of owner, or gives an existing one new values: delivery, claim, forced claim. The count is
@@ -95,7 +95,7 @@ func (g *Group) Put(id stream.ID, owner *Consumer, sinceMS, count int64) {
 
 // deliver counts id as an entry of owner, and returns the entry for put.
 func (g *Group) deliver(id stream.ID, owner *Consumer, sinceMS, count int64) entry {
-	if g.table[owner.number] != owner {
+	if g.consumer(owner.number) != owner {
 		panic("groups: owner is no consumer of this group")
 	}
 	owner.gain(id)
@@ -133,8 +133,10 @@ func (g *Group) Ack(id stream.ID) bool {
 		return false
 	}
 	seg = g.own(seg)
-	if owner := seg.owner(seg.slots[seg.head+i]); owner != 0 && g.table[owner].low == id {
-		g.table[owner].low, _ = id.Next()
+	if owner := seg.owner(seg.slots[seg.head+i]); owner != 0 {
+		if c := g.consumer(owner); c.low == id {
+			c.low, _ = id.Next()
+		}
 	}
 	g.forget(seg, i)
 	seg.remove(i)
@@ -154,6 +156,20 @@ func (g *Group) Ack(id stream.ID) bool {
 		g.flowChanged(f)
 	}
 	return true
+}
+
+// UndoOfAck returns a function that undoes the next Ack(id), in the set of g or in a copy of it. It
+// returns nil unless a consumer holds the entry, and the group has only what Redis's groups have.
+func (g *Group) UndoOfAck(id stream.ID) func(*Set) {
+	p, _ := g.Get(id)
+	if g.ext != nil || p.Owner == nil {
+		return nil
+	}
+	group, owner := g.name, p.Owner.name
+	return func(x *Set) {
+		g := x.Get(group)
+		g.Put(p.ID, g.Consumer(owner), p.SinceMS, p.Count)
+	}
 }
 
 // put writes e, whose owner already counts it.
@@ -202,7 +218,7 @@ func (g *Group) replace(seg *segment, i int, e *entry) {
 	if seg != g.tail && seg != g.recent {
 		g.recent = seg
 	}
-	g.table[p.meta>>ownerAt].pending--
+	g.consumer(p.meta>>ownerAt).pending--
 	if seg.lowSince+int64(p.since) == seg.oldest[held] {
 		seg.tight[held] = false
 	}
@@ -218,7 +234,7 @@ func (g *Group) forget(seg *segment, i int) {
 		g.recent = seg
 	}
 	if p := seg.slots[seg.head+i]; p.isHeld() {
-		g.table[p.meta>>ownerAt].pending--
+		g.consumer(p.meta>>ownerAt).pending--
 		if seg.lowSince+int64(p.since) == seg.oldest[held] {
 			seg.tight[held] = false
 		}
@@ -234,7 +250,7 @@ func (g *Group) forget(seg *segment, i int) {
 	}
 	g.countRetry(&e, -1)
 	if e.owner != 0 {
-		g.table[e.owner].pending--
+		g.consumer(e.owner).pending--
 	}
 	if e.since == seg.oldest[e.kind] {
 		seg.tight[e.kind] = false

@@ -21,7 +21,7 @@ func (g *Group) putRetry(id stream.ID, owner *Consumer, since, count int64) {
 	g.mustOwn()
 	e := entry{id: id, since: since, count: count, kind: retry}
 	if owner != nil {
-		if g.table[owner.number] != owner {
+		if g.consumer(owner.number) != owner {
 			panic("groups: owner is no consumer of this group")
 		}
 		owner.gain(id)

@@ -1,6 +1,10 @@
 package groups
 
-import "encoding/binary"
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
 
 // MaxUnloggedMS bounds how far the last attempt of a consumer may be ahead of its SeenMS.
 const MaxUnloggedMS = 5000
@@ -44,18 +48,19 @@ func (x *Set) DecodeTries(src []byte) {
 	}
 }
 
-// Stale returns the names of the consumers without pending entries that were last seen by ms. The
-// group must not belong to an image.
+// Stale returns the names of the consumers without pending entries that were last seen by ms, in
+// order. The group must not belong to an image.
 func (g *Group) Stale(ms int64) (names [][]byte) {
 	if g.oldestSeenMS > max(ms, 0) {
 		return nil
 	}
 	g.oldestSeenMS = noTime
-	for c := range g.Ascend {
+	for c := range g.peekAll {
 		g.oldestSeenMS = min(g.oldestSeenMS, c.SeenMS)
 		if c.pending == 0 && c.SeenMS <= ms {
 			names = append(names, c.name)
 		}
 	}
+	slices.SortFunc(names, bytes.Compare)
 	return names
 }

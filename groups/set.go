@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/streamd/streamd/internal/btrees"
@@ -10,12 +11,14 @@ import (
 // Set holds the groups of one stream by name, in bytewise order. The zero value is an empty set. A Set must not be copied
 // by value: its groups point back to it.
 type Set struct {
-	groups btrees.Map[string, *Group]
+	_ [0]atomic.Uint64 // aligns epoch on 32-bit systems
 
 	// epoch is what own groups and segments are marked with. Freeze and Clone raise it, and then nothing is owned until
 	// it is copied.
 	epoch  uint64
 	frozen bool
+
+	groups btrees.Map[string, *Group]
 
 	// lowest is the smallest LastID of all groups and atLowest how many groups are there; valid while atLowest > 0.
 	lowest   stream.ID
@@ -286,7 +289,7 @@ func (x *Set) Clone() *Set { return x.share() }
 
 // share raises the epoch, so that both sets copy what they change.
 func (x *Set) share() *Set {
-	x.epoch++
+	atomic.AddUint64(&x.epoch, 1) // see Group.paged
 	c := &Set{
 		groups: *btrees.CopyMap(&x.groups), epoch: x.epoch, lowest: x.lowest, atLowest: x.atLowest, sizeBytes: x.sizeBytes, Marks: x.Marks,
 		ruled: x.ruled, watching: x.watching, flows: x.flows, stuck: x.stuck, askedFrom: x.askedFrom, noted: x.noted,
