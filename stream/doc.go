@@ -35,6 +35,7 @@
 // without the lock while the stream goes on; they share what neither changes any more. Who may change what is told by
 // epochs: a stream changes a block, a buffer or a chunk of nodes in place only if it carries the stream's own epoch, else it
 // copies it first. Freeze raises the epoch of both sides, so all they share carries a lower one.
+// Savepoint does so too, but lets the stream delete entries without copying their buffers.
 //
 // What comes out of a stream is a function of the calls made on it. The packed form is one as well: the same calls give the
 // same bytes in Encode, whether or not the stream was frozen, cloned or restored on the way.

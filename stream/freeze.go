@@ -21,7 +21,9 @@ func (s *Stream) Clone() *Stream { return s.fork() }
 
 func (s *Stream) fork() *Stream {
 	s.epoch++
+	s.privateEpochs = 0
 	c := *s
+	c.savepoint = nil
 	c.spare = [2]*block{}
 	c.nodes = s.nodes.fork()
 	c.idmp = s.idmp.fork()

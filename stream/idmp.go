@@ -3,10 +3,9 @@ package stream
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"math"
-	"slices"
 	"sort"
+	"sync"
 
 	"github.com/streamd/streamd/internal/btrees"
 )
@@ -29,8 +28,8 @@ const (
 // Idempotency remembers which iid of which producer made which entry. An iid is forgotten when its producer holds too many,
 // oldest insertion first, or when it expires, which is counted from Recorded.SinceMS.
 type Idempotency struct {
-	seconds    int64 // idmp-duration
-	maxSize    int64 // idmp-maxsize
+	seconds    int32 // idmp-duration
+	maxSize    int32 // idmp-maxsize
 	added      int64 // iids-added
 	duplicates int64 // iids-duplicates
 	iids       int64
@@ -49,9 +48,26 @@ type producer struct {
 	recs   []Recorded     // recs[head:], in insertion order
 	head   int            //
 	base   int            // insertion number of recs[0]
-	at     map[string]int // iid to insertion number
+	at     map[string]int // iid to insertion number; nil after a copy took it, see index
 	oldest uint64         // smallest SinceMS
 	sorted bool           // iids were inserted in the order of their times, as XADD does
+	shared bool           // an older copy may read the array of recs, so it is only appended to
+	taken  bool           // a newer copy appends to the array of recs
+}
+
+// sharedProducers guards at and taken of all producers that streams share. The first stream that
+// changes such a producer takes over its map, because images and savepoints seldom need one.
+var sharedProducers sync.Mutex
+
+// index returns p.at, which it rebuilds if a copy took it.
+func (p *producer) index() map[string]int {
+	if p.at == nil {
+		p.at = make(map[string]int, len(p.recs)-p.head)
+		for i := p.head; i < len(p.recs); i++ {
+			p.at[p.recs[i].IID] = p.base + i
+		}
+	}
+	return p.at
 }
 
 // Recorded is an iid and the entry that it made.
@@ -91,14 +107,14 @@ func (x *Idempotency) fork() Idempotency {
 }
 
 // Config returns idmp-duration in seconds and idmp-maxsize.
-func (x *Idempotency) Config() (seconds, maxSize int64) { return x.seconds, x.maxSize }
+func (x *Idempotency) Config() (seconds, maxSize int64) { return int64(x.seconds), int64(x.maxSize) }
 
 // SetConfig sets idmp-duration and idmp-maxsize. If that changes one of them, all producers are forgotten.
 func (x *Idempotency) SetConfig(seconds, maxSize int64) {
-	if seconds == x.seconds && maxSize == x.maxSize {
+	if seconds == int64(x.seconds) && maxSize == int64(x.maxSize) {
 		return
 	}
-	x.seconds, x.maxSize = seconds, maxSize
+	x.seconds, x.maxSize = int32(min(seconds, math.MaxInt32)), int32(min(maxSize, math.MaxInt32))
 	x.byPID, x.byAge, x.iids, x.memory = nil, nil, 0, 0
 	x.dated = 0
 }
@@ -145,7 +161,7 @@ func (x *Idempotency) Iids() int64 { return x.iids }
 // Tracked counts the producers and the iids that Expire(nowMS) would leave.
 func (x *Idempotency) Tracked(nowMS int64) (producers int, iids int64) {
 	producers, iids = x.Producers(), x.iids
-	cutoff := nowMS - x.seconds*1000
+	cutoff := nowMS - int64(x.seconds)*1000
 	if cutoff < 0 || x.byAge == nil {
 		return producers, iids
 	}
@@ -174,7 +190,11 @@ func (x *Idempotency) Find(pid, iid []byte) (Recorded, bool) {
 	if p == nil {
 		return Recorded{}, false
 	}
-	n, ok := p.at[string(iid)]
+	if p.epoch != x.epoch {
+		sharedProducers.Lock()
+		defer sharedProducers.Unlock()
+	}
+	n, ok := p.index()[string(iid)]
 	if !ok {
 		return Recorded{}, false
 	}
@@ -210,7 +230,7 @@ func (x *Idempotency) Put(pid []byte, r Recorded) {
 	}
 	x.memory += iidBytes + int64(len(r.IID))
 	oldest := min(p.oldest, r.SinceMS())
-	for int64(len(p.recs)-p.head) > x.maxSize {
+	for len(p.recs)-p.head > int(x.maxSize) {
 		x.forgetHead(p)
 		oldest = p.oldestMS()
 	}
@@ -234,7 +254,7 @@ func (x *Idempotency) NextExpiry() int64 {
 		return math.MaxInt64
 	}
 	p, _ := btrees.Of(x.byAge).Min()
-	durationMS := x.seconds * 1000
+	durationMS := int64(x.seconds) * 1000
 	return int64(min(p.oldest, uint64(math.MaxInt64-durationMS))) + durationMS
 }
 
@@ -243,7 +263,7 @@ func (x *Idempotency) Dated() bool { return x.dated > 0 }
 
 // ExpireSome is like Expire, but stops after the producer with which it has forgotten limit iids.
 func (x *Idempotency) ExpireSome(nowMS, limit int64) {
-	cutoff := nowMS - x.seconds*1000
+	cutoff := nowMS - int64(x.seconds)*1000
 	if cutoff < 0 || x.byAge == nil {
 		return
 	}
@@ -272,6 +292,9 @@ func (x *Idempotency) expire(p *producer, cutoff uint64) {
 			x.forgetHead(p)
 		}
 		return
+	}
+	if p.shared {
+		p.unshare()
 	}
 	kept := p.recs[:0]
 	for _, r := range p.recs[p.head:] {
@@ -305,8 +328,14 @@ func (p *producer) expired(cutoff uint64) int {
 
 func (x *Idempotency) forgetHead(p *producer) {
 	x.forget(p, p.recs[p.head])
-	p.recs[p.head] = Recorded{}
 	p.head++
+	if p.shared {
+		if p.head > len(p.recs)/forgottenShare {
+			p.unshare()
+		}
+		return
+	}
+	p.recs[p.head-1] = Recorded{}
 	if p.head > len(p.recs)/2 && p.head > 16 {
 		n := copy(p.recs, p.recs[p.head:])
 		clear(p.recs[n:])
@@ -314,6 +343,18 @@ func (x *Idempotency) forgetHead(p *producer) {
 		p.base += p.head
 		p.head = 0
 	}
+}
+
+// At most 1/forgottenShare of a shared array are forgotten iids, whose texts it keeps in memory.
+const forgottenShare = 8
+
+// unshare moves the iids into an array that p alone uses.
+func (p *producer) unshare() {
+	held := p.recs[p.head:]
+	p.recs = append(make([]Recorded, 0, len(held)+2*len(held)/forgottenShare), held...)
+	p.base += p.head
+	p.head = 0
+	p.shared, p.taken = false, false
 }
 
 func (x *Idempotency) forget(p *producer, r Recorded) {
@@ -349,10 +390,16 @@ func (x *Idempotency) own(p *producer) *producer {
 	if p.epoch == x.epoch {
 		return p
 	}
+	sharedProducers.Lock()
 	c := *p
+	p.at, p.taken = nil, true
+	sharedProducers.Unlock()
 	c.epoch = x.epoch
-	c.recs = slices.Clone(p.recs)
-	c.at = maps.Clone(p.at)
+	c.shared = true
+	if c.taken {
+		c.unshare()
+	}
+	c.index()
 	btrees.Of(x.byPID).Set(pidItem{c.pid, &c})
 	btrees.Of(x.byAge).Set(&c)
 	return &c

@@ -57,6 +57,7 @@ func (s *Stream) share(other *Stream) {
 		s.tree = btrees.New(itemLess)
 	}
 	s.epoch = max(s.epoch, other.epoch) + 1
+	s.privateEpochs = 0
 	other.eachBlock(func(b *block) {
 		s.memory += b.memory()
 		if b == other.tail {

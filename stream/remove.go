@@ -156,7 +156,7 @@ func (s *Stream) remove(id ID) bool {
 	if b.live == 1 {
 		s.drop(b)
 	} else {
-		b = s.ownBytes(b)
+		b = s.ownFlag(b, id)
 		b.buf[off] |= flagDeleted
 		b.live--
 		if inside {

@@ -31,6 +31,8 @@ var streamState = map[string]func(*Stream){
 	"first":      nil,
 	"lastLive":   nil,
 	"ext":        nil,
+
+	"privateEpochs": nil, "savepoint": nil,
 }
 
 // idmpState does the same for the stream's Idempotency.

@@ -34,6 +34,11 @@ type Stream struct {
 	// masterForm is the offset in the tail of a form equal to the newest node's master, -1 if none is known.
 	masterForm int32
 
+	// privateEpochs is how many of the latest epochs were begun by Savepoint. No image or clone
+	// shares a buffer that is at most so many epochs old.
+	privateEpochs uint32
+	savepoint     *Savepoint // nil: none is open
+
 	epoch  uint64
 	length int64
 	packed int64 // bytes of all buffers from their start on: the size the next block's limit follows
