@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/internal/library"
 	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/stream"
@@ -19,6 +20,8 @@ type savepoint struct {
 	keys   stack[savedKey]    // in the order of their first changes
 	images stack[Object]      // for the keys with savedImage, in the same order
 	marks  stack[stream.Mark] // the same for savedMark
+	// streams has the savepoints of the large streams among the images.
+	streams stack[*stream.Savepoint]
 	// dbs has all databases as they were before one was emptied or swapped; nil: none was.
 	dbs []*database
 	// flushed has the objects that were removed from the lists of recently used keys when a
@@ -77,6 +80,9 @@ func (m *Machine) Release() {
 	for k := range s.keys.drain() {
 		k.now.saved = false
 	}
+	for s.streams.len() > 0 {
+		s.streams.pop().Release()
+	}
 	s.images.reset()
 	s.marks.reset()
 	s.notes, s.libraries, s.steps = nil, library.Set{}, emptied(s.steps)
@@ -113,6 +119,9 @@ func (m *Machine) RollbackWith(pace func()) {
 		for _, o := range s.flushed {
 			m.noteRecent(o)
 		}
+	}
+	for p := range s.streams.drain() {
+		p.Rollback()
 	}
 	// The lists shrink as the keys return, so that the undo needs no more memory than the changes had.
 	restored := 0
@@ -153,9 +162,14 @@ func (m *Machine) RollbackWith(pace func()) {
 // save keeps an image of o, which is about to change.
 func (s *savepoint) save(o *Object, blessed bool) {
 	was := s.images.push(Object{key: o.key, deadlineMS: o.deadlineMS, usedS: o.usedS, kind: o.kind, form: o.form})
-	if o.kind == TypeString {
+	switch {
+	case o.kind == TypeString:
 		was.str, was.shared, o.shared = slices.Clip(o.str), true, true
-	} else {
+	case o.kind == TypeStream && o.Stream.DataBytes() >= minNotedBytes:
+		entries, p := o.Stream.Savepoint()
+		s.streams.push(p)
+		was.StreamBody = &StreamBody{Stream: entries, Groups: o.Groups.Clone()}
+	default:
 		valueTypes[o.kind].clone(o, was)
 	}
 	if o.kind == TypeStream {
@@ -195,8 +209,24 @@ func (m *Machine) mark(o *Object, id stream.ID, fields [][]byte) bool {
 	return true
 }
 
-// minNotedBytes is the minimum length of a string for which a savepoint keeps only the bytes that
-// change, instead of a whole copy.
+// maxAckSteps is the number of saved changes from which on an XACK saves an image, which takes less
+// memory than many undo functions.
+const maxAckSteps = 128
+
+// WillAck is WillChange for an op that only acknowledges these ids in g, a group of o.
+func (m *Machine) WillAck(o *Object, g *groups.Group, ids []stream.ID) {
+	if m.NeedsUndo(o) && len(ids) == 1 && m.saved.keys.len() < maxAckSteps &&
+		!o.timed() && !o.Stream.AnyExpired() && o.Stream.History() == nil {
+		if undo := g.UndoOfAck(ids[0]); undo != nil {
+			m.WillChangeWithUndo(o, func(o *Object) { undo(o.Groups) })
+			return
+		}
+	}
+	m.WillChange(o)
+}
+
+// minNotedBytes is the minimum size of a string or a stream for which a savepoint keeps only the
+// bytes that change, instead of a whole copy.
 const minNotedBytes = 4 << 10
 
 // willWrite is WillChange for an op that writes n bytes into a string, starting at position `from`,

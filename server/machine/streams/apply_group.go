@@ -210,7 +210,8 @@ func applyXAck(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	if op.Err != nil {
 		return machine.Refuse(w, op.Err)
 	}
-	l := lifeIn(m, op, op.Key, o, changeGroup(m, o, op.Group))
+	m.WillAck(o, g, op.IDs)
+	l := lifeIn(m, op, op.Key, o, o.Groups.Get(op.Group))
 	acked, timings := int64(0), l.timings()
 	for _, id := range op.IDs {
 		timings.settling(l.g, id, op.AtMS)

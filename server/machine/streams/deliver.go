@@ -289,6 +289,14 @@ func (d *delivery) fresh() int {
 
 // overdue takes over entries that have been pending for minIdle, in delivery order. Entries whose data is gone stay pending.
 func (d *delivery) overdue(minIdle int64) int {
+	if first, _ := d.g.FirstPending(); d.s.Len() == 0 || first.Less(d.s.FirstID()) {
+		// A trim may have left millions without data. DataSince is a cache, so no op relies on it.
+		kept := d.g.Pendings(d.s.FirstID())
+		kept.SkipIdle(overdueSince(d.op.AtMS, minIdle))
+		if d.s.Len() == 0 || !kept.Next() {
+			return 0
+		}
+	}
 	n, find := 0, finder{s: d.s}
 	d.g.ByIdle(overdueSince(d.op.AtMS, minIdle), func(p groups.Pending) bool {
 		if !d.room.more() {

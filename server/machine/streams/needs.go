@@ -162,11 +162,21 @@ func readNeeds(m *machine.Machine, op *machine.Op, nowMS int64) machine.Needs {
 	return needs
 }
 
+// flowsInMemory reports whether the flow of g has left all bundles behind. A flow reads its pending
+// entries and those from LastID on. A filter may also delete entries.
+func flowsInMemory(s *stream.Stream, g *groups.Group) bool {
+	from := g.LastID()
+	if first, any := g.FirstPending(); any {
+		from = minID(from, first)
+	}
+	return s.LastBundledID().Less(from) && g.Flow().Rules().On() && !g.Filters()
+}
+
 // freshNeeds returns the needs of an XREADGROUP that finds nothing but unread entries.
 func freshNeeds(op *machine.Op, o *machine.Object, g *groups.Group) machine.Needs {
 	s, count := o.Stream, op.N[machine.ReadCount]
 	switch {
-	case g.Flow() != nil && (s.Bundled() || g.Flow().Rules().SingleMS > 0):
+	case g.Flow() != nil && (s.Bundled() && !flowsInMemory(s, g) || g.Flow().Rules().SingleMS > 0):
 		return machine.NeedsUnknown
 	case !s.Bundled():
 		return machine.NeedsNothing
