@@ -63,6 +63,15 @@ type infoReport struct {
 	process process
 	nowMS   int64
 	out     []byte
+	census  *session.Census // nil until a section needs it
+}
+
+// clients returns the census of the clients, which it takes once for all sections.
+func (r *infoReport) clients() *session.Census {
+	if r.census == nil {
+		r.census = new(r.node.Clients.Census())
+	}
+	return r.census
 }
 
 // info is INFO: sections by name, "default", "all" and "everything"; unknown names are passed over.
@@ -201,7 +210,7 @@ func infoServer(r *infoReport) {
 }
 
 func infoClients(r *infoReport) {
-	census := r.node.Clients.Census()
+	census := r.clients()
 	keys, onNoKey := r.node.Host.BlockedKeys()
 	r.number("connected_clients", int64(r.node.Clients.Count()))
 	links := 0
@@ -264,7 +273,7 @@ func infoMemory(r *infoReport) {
 	r.line("mem_fragmentation_ratio", "%.2f", share(p.resident, used))
 	r.number("mem_fragmentation_bytes", p.resident-used)
 	r.zeros("mem_not_counted_for_evict", "mem_replication_backlog", "mem_total_replication_buffers", "mem_clients_slaves")
-	r.number("mem_clients_normal", int64(r.node.Clients.Census().Memory))
+	r.number("mem_clients_normal", int64(r.clients().Memory))
 	r.zeros("mem_cluster_links")
 	r.number("mem_aof_buffer", r.log.BufferLength)
 	r.text("mem_allocator", "go")
