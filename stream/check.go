@@ -185,18 +185,20 @@ func (x *Idempotency) check() error {
 	var err error
 	var iids, memory int64
 	btrees.Of(x.byPID).Scan(func(p pidItem) bool {
-		sharedProducers.Lock()
-		defer sharedProducers.Unlock()
 		memory += producerBytes + int64(len(p.pid))
 		for i, r := range p.recs[p.head:] {
 			iids++
 			memory += iidBytes + int64(len(r.IID))
-			if n, ok := p.index()[r.IID]; !ok || n-p.base != i+p.head {
+			if !x.made(p.producer) {
+				continue
+			}
+			if n, ok := p.at[r.IID]; !ok || n-p.base != i+p.head {
 				err = fmt.Errorf("producer %q does not find iid %q", p.pid, r.IID)
 			}
 		}
 		aged, ok := btrees.Of(x.byAge).Get(p.producer)
-		if !ok || aged != p.producer || p.head == len(p.recs) || p.oldest != p.oldestMS() || len(p.at) != len(p.recs)-p.head {
+		if !ok || aged != p.producer || p.head == len(p.recs) || p.oldest != p.oldestMS() ||
+			x.made(p.producer) && len(p.at) != len(p.recs)-p.head {
 			err = fmt.Errorf("producer %q is malformed", p.pid)
 		}
 		return true

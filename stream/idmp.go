@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"math"
+	"slices"
 	"sort"
-	"sync"
 
 	"github.com/streamd/streamd/internal/btrees"
 )
@@ -48,27 +48,18 @@ type producer struct {
 	recs   []Recorded     // recs[head:], in insertion order
 	head   int            //
 	base   int            // insertion number of recs[0]
-	at     map[string]int // iid to insertion number; nil after a copy took it, see index
+	at     map[string]int // iid to insertion number; see lineageShift
 	oldest uint64         // smallest SinceMS
 	sorted bool           // iids were inserted in the order of their times, as XADD does
 	shared bool           // an older copy may read the array of recs, so it is only appended to
-	taken  bool           // a newer copy appends to the array of recs
 }
 
-// sharedProducers guards at and taken of all producers that streams share. The first stream that
-// changes such a producer takes over its map, because images and savepoints seldom need one.
-var sharedProducers sync.Mutex
+// The high bits of an epoch count the forks that have led to a copy. The stream that made a producer
+// keeps its map and the end of its array after a fork, because images and savepoints seldom need
+// them. A copy must touch neither.
+const lineageShift = 32
 
-// index returns p.at, which it rebuilds if a copy took it.
-func (p *producer) index() map[string]int {
-	if p.at == nil {
-		p.at = make(map[string]int, len(p.recs)-p.head)
-		for i := p.head; i < len(p.recs); i++ {
-			p.at[p.recs[i].IID] = p.base + i
-		}
-	}
-	return p.at
-}
+func (x *Idempotency) made(p *producer) bool { return p.epoch>>lineageShift == x.epoch>>lineageShift }
 
 // Recorded is an iid and the entry that it made.
 type Recorded struct {
@@ -100,6 +91,7 @@ func newIdempotency() Idempotency {
 func (x *Idempotency) fork() Idempotency {
 	x.epoch++
 	c := *x
+	c.epoch += 1 << lineageShift
 	if x.byPID != nil {
 		c.byPID, c.byAge = btrees.Copy(x.byPID), btrees.Copy(x.byAge)
 	}
@@ -190,11 +182,15 @@ func (x *Idempotency) Find(pid, iid []byte) (Recorded, bool) {
 	if p == nil {
 		return Recorded{}, false
 	}
-	if p.epoch != x.epoch {
-		sharedProducers.Lock()
-		defer sharedProducers.Unlock()
+	if !x.made(p) {
+		for _, r := range slices.Backward(p.recs[p.head:]) {
+			if r.IID == string(iid) {
+				return r, true
+			}
+		}
+		return Recorded{}, false
 	}
-	n, ok := p.index()[string(iid)]
+	n, ok := p.at[string(iid)]
 	if !ok {
 		return Recorded{}, false
 	}
@@ -354,7 +350,7 @@ func (p *producer) unshare() {
 	p.recs = append(make([]Recorded, 0, len(held)+2*len(held)/forgottenShare), held...)
 	p.base += p.head
 	p.head = 0
-	p.shared, p.taken = false, false
+	p.shared = false
 }
 
 func (x *Idempotency) forget(p *producer, r Recorded) {
@@ -390,16 +386,16 @@ func (x *Idempotency) own(p *producer) *producer {
 	if p.epoch == x.epoch {
 		return p
 	}
-	sharedProducers.Lock()
 	c := *p
-	p.at, p.taken = nil, true
-	sharedProducers.Unlock()
 	c.epoch = x.epoch
 	c.shared = true
-	if c.taken {
+	if !x.made(p) {
 		c.unshare()
+		c.at = make(map[string]int, len(c.recs))
+		for i, r := range c.recs {
+			c.at[r.IID] = c.base + i
+		}
 	}
-	c.index()
 	btrees.Of(x.byPID).Set(pidItem{c.pid, &c})
 	btrees.Of(x.byAge).Set(&c)
 	return &c
