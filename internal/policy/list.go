@@ -183,8 +183,9 @@ func remembered[R any](known map[string]*R, id []byte, resolve func() *R) *R {
 func (l List) Explain(s Scope, key, group string, own Values) []Setting {
 	chosen, _ := l.applying(s, key, group)
 	r := resolver{own, chosen}
-	var all []Setting
-	for _, o := range Options(s) {
+	options := Options(s)
+	all := make([]Setting, 0, len(options))
+	for _, o := range options {
 		if setting := r.resolve(o); table[o].Since < 5 || setting.set || setting.from != nil {
 			all = append(all, setting)
 		}

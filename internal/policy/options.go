@@ -324,7 +324,7 @@ func (o Option) Scope() Scope {
 
 // Options returns the options of a scope in the order of the table.
 func Options(s Scope) []Option {
-	var all []Option
+	all := make([]Option, 0, numOptions)
 	for o := range Option(numOptions) {
 		if o.Scope()&s != 0 {
 			all = append(all, o)

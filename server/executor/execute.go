@@ -97,6 +97,7 @@ func (ex *Executor) run(c *call) Outcome {
 			c.seen |= c.shard.Bit()
 			c.changes = c.changes || spec.Flags&command.Write != 0
 		}
+		c.firstToSee = !c.shard.Shown()
 		c.shard.Show()
 	}
 	if spec.Parse != nil {
@@ -167,7 +168,11 @@ func (ex *Executor) runOp(c *call) Outcome {
 	if out.waits {
 		return ex.pressure.awaitResults(c)
 	}
-	return ex.block(c, op, blockMS)
+	outcome := ex.block(c, op, blockMS)
+	if outcome == Parked && c.firstToSee {
+		sh.Unshow() // the leadership is confirmed when the wait ends
+	}
+	return outcome
 }
 
 // opOutcome is the result of an op, or the way in which it has yet to be carried out.

@@ -172,6 +172,7 @@ type call struct {
 	keys [][]byte
 
 	resultBytes int64 // granted by the last roomForResult
+	firstToSee  bool  // no earlier command of the round has seen the shard
 }
 
 // New returns an Executor for a machine whose state is loaded already.

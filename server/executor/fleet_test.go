@@ -184,3 +184,49 @@ func TestAckTriesOnlyTheReadersOfItsGroup(t *testing.T) {
 		t.Errorf("%d steps with 5 groups, and %d with 500", few, many)
 	}
 }
+
+func TestWaitIsConfirmedWhenItEnds(t *testing.T) {
+	f := newFleet(t, machine.NewestLevel, "XGROUP CREATECONSUMER s g c")
+	f.round()
+	for _, c := range []struct {
+		talk  string
+		waits bool
+	}{
+		{"b: XREADGROUP GROUP g c BLOCK 100 STREAMS s >", false},
+		{"tick 100\nb< *-1", true},
+		{"a: XLEN s\nb: BLPOP list 0", true},
+		{"c: XREAD BLOCK 0 STREAMS s $\na: XLEN s", true},
+	} {
+		f.talk(c.talk)
+		if waits := f.round() > 0; waits != c.waits {
+			t.Errorf("%q: the round waits: %v", c.talk, waits)
+		}
+	}
+}
+
+func TestManyTimeoutsEndTogether(t *testing.T) {
+	f := newFleet(t, machine.NewestLevel, "")
+	for n := range 32 {
+		f.block("g", n)
+	}
+	moments := map[int]bool{}
+	for ms := range 700 {
+		if ms < 100 {
+			f.say(fmt.Sprint(ms), "BLPOP list 0.5")
+		}
+		for began := range min(ms, 100) {
+			if f.client(fmt.Sprint(began)).s.W.Len() == 0 {
+				continue
+			}
+			f.client(fmt.Sprint(began)).heard()
+			moments[ms] = true
+			if waited := ms - began; waited < 500 || waited >= 520 {
+				t.Errorf("a timeout after %d ms", waited)
+			}
+		}
+		f.tick(1)
+	}
+	if len(moments) < 5 || len(moments) > 6 {
+		t.Errorf("the timeouts end at %v", moments)
+	}
+}

@@ -65,11 +65,22 @@ func (p *parking) after(ms int64) time.Duration {
 	return p.clock.uptime + time.Duration(ms)*time.Millisecond
 }
 
+// Among many waiters, long timeouts end at common moments, so that they share a wake-up, a sync and
+// a confirmation of the leadership. Those of Redis can be 100 ms late.
+const (
+	manyWaiters  = 32
+	minAlignedMS = 250
+	alignTo      = 20 * time.Millisecond
+)
+
 // parkWait registers w with its deadline. With blockMS 0 it waits for ever.
 func (p *parking) parkWait(w *waiter, blockMS int64) {
 	w.end = never
 	if blockMS > 0 {
 		w.end = p.after(blockMS)
+	}
+	if w.kind == waitData && blockMS >= minAlignedMS && len(p.due) >= manyWaiters && w.end < never-alignTo {
+		w.end = (w.end + alignTo - 1).Truncate(alignTo)
 	}
 	w.due = p.nextLook(w)
 	w.s.Blocked = true

@@ -147,6 +147,12 @@ func (s *Shard) Query(op *machine.Op, w *resp.Writer, nowMS int64) machine.Resul
 // Show notes that a client sees the state by some means other than Query.
 func (s *Shard) Show() { s.saw = true }
 
+// Shown reports whether a client has seen the state in this round.
+func (s *Shard) Shown() bool { return s.saw }
+
+// Unshow takes back Show and Query, if no reply of this round tells of the state.
+func (s *Shard) Unshow() { s.saw = false }
+
 // KeepTogether starts or ends a series of ops that belong together. The open frame is not committed
 // before it has all of them.
 func (s *Shard) KeepTogether(yes bool) { s.together = yes }

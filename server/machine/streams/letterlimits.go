@@ -139,6 +139,9 @@ func letterStreams(m *machine.Machine, o *machine.Object, key string, group []by
 
 // sharedLimits warns of each limit that removes entries of dlq and comes from a policy for queue.
 func sharedLimits(m *machine.Machine, db int, queue, dlq string) (list []policy.Warning) {
+	if !slices.ContainsFunc(m.Policies().All(), func(p policy.Policy) bool { return p.Applies(dlq) && p.Applies(queue) }) {
+		return nil // each heartbeat of a worker gets here
+	}
 	var own policy.Values
 	if o := m.StreamAt(db, []byte(dlq)); o != nil {
 		own = o.Stream.Options()
