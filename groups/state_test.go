@@ -22,6 +22,7 @@ var groupState = map[string]func(*Group){
 
 	"name": nil, "home": nil, "epoch": nil, "table": nil, "vacant": nil, "tail": nil, "sealed": nil, "age": nil, "recent": nil, "hint": nil,
 	"dataSince": nil, "verifiedTo": nil, "nextZone": nil, "version": nil, "sizeBytes": nil, "pages": nil,
+	"oldestSeenMS": nil,
 }
 
 // extensionState does the same for the extension of a group.
@@ -47,7 +48,7 @@ var consumerState = map[string]func(*Consumer){
 	"SeenMS":   func(c *Consumer) { c.SeenMS++ },
 	"ActiveMS": func(c *Consumer) { c.ActiveMS++ },
 
-	"name": nil, "number": nil, "epoch": nil, "pending": nil, "low": nil,
+	"name": nil, "number": nil, "epoch": nil, "pending": nil, "low": nil, "unloggedMS": nil,
 }
 
 // TestEncodingHasTheState fails for a new field that the codec does not encode. Such a field would

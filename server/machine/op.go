@@ -138,6 +138,7 @@ func (op *Op) Reset() {
 	op.Args, op.IDs, op.Scores, op.Numbers = op.Args[:0], op.IDs[:0], op.Scores[:0], op.Numbers[:0]
 
 	op.Err, op.ErrAt, op.Marks, op.Filter, op.Draft = nil, 0, op.Marks[:0], nil, nil
+	op.Narrowed = nil
 	op.MaxDelayMS, op.Known = 0, 0
 	op.KeepRef, op.Copied, op.OutOfMemory, op.HasRoom, op.Owned = false, false, false, false, false
 	op.NoCase, op.ByCause, op.WithErrors = false, false, false

@@ -68,7 +68,7 @@ func TestResetForgetsAll(t *testing.T) {
 	x := []byte("x")
 	op := Op{ // without the names of the fields, so that a new field must be added here
 		Logged{Set, 1, 1, 1, x, x, x, list("x"), []stream.ID{{}}, [4]int64{1, 1, 1, 1}, []float64{1}, x, []int64{1}, 1},
-		Context{ErrBadOp, 1, x, &filter.Filter{}, &Draft{}, 1, 1, true, true, true, true, true, true, true, true},
+		Context{ErrBadOp, 1, x, &filter.Filter{}, &Draft{}, &ReadKeys{}, 1, 1, true, true, true, true, true, true, true, true},
 		Outcome{&Pieces{}, []policy.Minutes{{}}, "x", true, true, 1},
 	}
 	op.Reset()

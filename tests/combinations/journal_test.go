@@ -108,7 +108,7 @@ type versions struct{ state, stream, groups byte }
 
 // readable has the newest versions that the programs of a feature level read
 // (docs/internals/format).
-var readable = map[int]versions{1: {1, 2, 1}, 2: {3, 3, 2}, 3: {4, 4, 4}, 4: {7, 5, 5}, 5: {7, 5, 5}, 6: {7, 6, 5}}
+var readable = map[int]versions{1: {1, 2, 1}, 2: {3, 3, 2}, 3: {4, 4, 4}, 4: {7, 5, 5}, 5: {7, 5, 5}, 6: {7, 6, 5}, 7: {7, 6, 6}}
 
 // checkVersions checks that the programs of the feature level can read the last snapshot, and the
 // streams of v.
