@@ -8,7 +8,7 @@ import (
 )
 
 // Images from before, during and after a savepoint stay as they are; run with -race too.
-func TestSavepointsAmongConcurrentImages(t *testing.T) {
+func TestConcurrentImagesAmongSavepoints(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	s := numbered(t, 3*maxFlagged, tens)
 	var readers sync.WaitGroup
