@@ -63,7 +63,7 @@ bench-workers: build ## the speed of the worker libraries beside asynq, BullMQ a
 # VS is another streamd to compare with. All paths must be absolute.
 bench-fleet: ## the cost of a job with 500 waiting workers, into docs/benchmarks.md: 6 minutes, Linux
 	go build -o bin/streamd-plain ./cmd/streamd
-	go test ./tests/fleet -run Measure -v -timeout 1h -streamd $(CURDIR)/bin/streamd-plain \
+	go test ./tests/internal/fleet -run Measure -v -timeout 1h -streamd $(CURDIR)/bin/streamd-plain \
 		-vs "$(VS)" -redis "$(REDIS)" -nats "$(NATS)" -out $(CURDIR)/docs/benchmarks.md
 
 bench-suite: build ## all loads of one server, into bin/benchmarks.md: half an hour, Linux

@@ -150,7 +150,7 @@ resp < tests/history
 resp < tests/packaging/internal/box
 server, tests/packaging/internal/box < tests/packaging
 tests/history < tests/torture
-bench, queue < tests/fleet
+bench, queue < tests/internal/fleet
 server/executor < tests/executortest
 server, tests/suite < tests/inprocess
 server/executor, aof/crashfs < tests/combinations, server/internal/coldreadtest

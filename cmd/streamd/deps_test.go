@@ -17,7 +17,7 @@ const module = "github.com/streamd/streamd/"
 var doors = map[string][]string{
 	"github.com/tidwall/redcon":         {"resp"},
 	"github.com/tidwall/btree":          {"internal/btrees"},
-	"github.com/redis/go-redis":         {"queue", "cmd/streamd/internal/work", "tests/fleet", "tests/integration", "tests/packaging"},
+	"github.com/redis/go-redis":         {"queue", "cmd/streamd/internal/work", "tests/internal/fleet", "tests/integration", "tests/packaging"},
 	"github.com/creack/pty":             {"tests/integration"},
 	"github.com/google/pprof":           {"packaging/nestprofile"},
 	"go.yaml.in/yaml":                   {"cmd/streamd/internal/definitions", "tests/packaging"},

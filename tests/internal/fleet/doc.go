@@ -2,5 +2,5 @@
 // NATS. docs/benchmarks.md has the method and the figures, which `make bench-fleet` renews. It
 // needs Linux. This measures one program, and records a CPU profile of the leader:
 //
-//	go test ./tests/fleet -run Measure -v -streamd $PWD/bin/streamd -nodes 3 -profile $PWD/cpu
+//	go test ./tests/internal/fleet -run Measure -v -streamd $PWD/bin/streamd -nodes 3 -profile $PWD/cpu
 package fleet
