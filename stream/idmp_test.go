@@ -152,7 +152,7 @@ func TestIdempotencyModel(t *testing.T) {
 					t.Fatalf("seed %d: decode: %v", seed, err)
 				}
 				s = restored
-			case 2, 3: // another copy changes the producer first, and takes its map
+			case 2, 3: // another copy changes the producer first
 				other := s.Clone()
 				other.Idmp().Record([]byte(pid), []byte("other"), ID{uint64(now), 1})
 				images, encoded = append(images, other), append(encoded, other.Encode(nil))
