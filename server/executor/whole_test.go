@@ -222,6 +222,12 @@ func TestResultsThatFillHolesStopNoWorker(t *testing.T) {
 	if got := cellOf(t, a.sendAs("script", "RPOPLPUSH wait active; SET lock 1")); got != "runs" {
 		t.Errorf("the end of a job: %s", got)
 	}
+	r.memory = r.memory * 90 / 99
+	r.locked(func() { r.ex.Memory().CountBundles(0) }) // a deletion that frees no page
+	r.tick(1100)
+	if got := cellOf(t, a.sendAs("script", "LREM active 1 2; HSET job:2 result 1")); got != "undone" {
+		t.Errorf("the end of a job without any page left: %s", got)
+	}
 }
 
 func TestResultIsStoredBesideRefusedProducers(t *testing.T) {

@@ -50,7 +50,8 @@ func ScriptDataBytes(w *Watch, role room.Role) int64 {
 	if role == room.NoJob && PagesStage(w) == room.Critical {
 		return 0
 	}
-	return min(role.DataBytes(b), w.pages.fullAt+role.BeyondPages(w.pages.limit))
+	left := role.MaxPageBytes(w.pages.limit) - w.pages.occupied
+	return min(role.DataBytes(b), w.Used()+left, w.pages.fullAt+role.BeyondPages(w.pages.limit))
 }
 
 // BelowScriptBounds is a quick test that so much data is below the ScriptDataBytes of each role.
