@@ -10,17 +10,37 @@ import (
 const MaxUnloggedMS = 5000
 
 // TriedMS returns the last attempt that this node knows, even if it is not in the log. That time is
-// no part of the state, so only replies may use it.
+// no part of the state, so the effect of an op must not depend on it.
 func (c *Consumer) TriedMS() int64 { return c.SeenMS + int64(c.unloggedMS) }
 
-// Try notes an attempt for TriedMS alone. It reports false if the attempt needs Group.See.
-func (c *Consumer) Try(nowMS int64) bool {
+// Try notes an attempt of c for TriedMS alone. It reports false if the attempt needs See.
+func (g *Group) Try(c *Consumer, nowMS int64) bool {
 	ahead := nowMS - c.SeenMS
 	if ahead < 0 || ahead >= MaxUnloggedMS {
 		return false
 	}
 	c.unloggedMS = uint16(ahead)
+	g.home.tried = true
 	return true
+}
+
+// AppendUnheard appends the group and the name of each consumer whose last logged attempt is idleMS
+// old, although a later one is not.
+func (x *Set) AppendUnheard(dst [][]byte, idleMS, nowMS int64) [][]byte {
+	if !x.tried || x.NextIdle(idleMS) > nowMS {
+		return dst
+	}
+	x.tried = false
+	for g := range x.Ascend {
+		for c := range g.peekAll {
+			recent := c.unloggedMS > 0 && nowMS-c.TriedMS() < idleMS
+			x.tried = x.tried || recent
+			if recent && nowMS-c.SeenMS >= idleMS {
+				dst = append(dst, g.name, c.name)
+			}
+		}
+	}
+	return dst
 }
 
 // AppendTries appends the attempts that Encode leaves out, or nothing if there are none.
@@ -39,6 +59,7 @@ func (x *Set) AppendTries(dst []byte) []byte {
 
 // DecodeTries gives the result of AppendTries to a set that has just been decoded.
 func (x *Set) DecodeTries(src []byte) {
+	x.tried = true
 	for g := range x.Ascend {
 		for c := range g.Ascend {
 			ms, n := binary.Uvarint(src) // 0 at the end

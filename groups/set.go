@@ -43,6 +43,7 @@ type Set struct {
 	leftovers leftovers
 
 	freed    bool  // see TakeFreed
+	tried    bool  // AppendUnheard may find a consumer
 	verifies bool  // a group may have a VerifiedTo
 	flows    int32 // groups with a flow
 
@@ -296,6 +297,7 @@ func (x *Set) share() *Set {
 	}
 	c.tallied, c.passes, c.verifies, c.leftovers = x.tallied, x.passes, x.verifies, x.leftovers
 	c.keeping = x.keeping
+	c.tried = x.tried
 	if x.filtering != nil {
 		c.filtering = btrees.Copy(x.filtering)
 	}

@@ -210,10 +210,12 @@ func (tw *timedWork) awaitsMemory(sh *shard.Shard, db int, key []byte) bool {
 // dueArgs returns the arguments of Shard.StreamDue that only this node knows.
 func (tw *timedWork) dueArgs(sh *shard.Shard, db int, key []byte) (waiting [][]byte, outOfMemory bool) {
 	if streams.WatchesReaders(sh.Machine, db, key) {
+		o := sh.Machine.StreamAt(db, key)
+		waiting = unheardReaders(o, tw.clock.nowMS)
 		if q := tw.parked.byKey[session.WatchKey{DB: db, Key: string(key)}]; q != nil {
 			for _, l := range q.lines {
 				if l.condition.kind == "" {
-					waiting = l.appendWaiting(waiting, sh.Machine.StreamAt(db, key), tw.clock.nowMS)
+					waiting = l.appendWaiting(waiting, o, tw.clock.nowMS)
 				}
 			}
 		}

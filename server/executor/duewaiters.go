@@ -15,6 +15,23 @@ const (
 	groupIdleParts   = 64
 )
 
+// A GROUPIDLE that is switched on counts from the logged times, and lets entries be deleted.
+const (
+	// maxGroupLagMS is the age of a seen-time from which one waiter of each group is named anyway.
+	maxGroupLagMS = 500
+	// shortGroupIdleMS is the longest GROUPIDLE for which the reads that were not logged matter.
+	shortGroupIdleMS = 60_000
+)
+
+// unheardReaders returns the consumers whose group only seems idle, because their last read before
+// GROUPIDLE was not logged. They are named like waiters.
+func unheardReaders(o *machine.Object, nowMS int64) [][]byte {
+	if o.Rules == nil || o.Rules.GroupIdleMS == 0 || o.Rules.GroupIdleMS > shortGroupIdleMS {
+		return nil
+	}
+	return o.Groups.AppendUnheard(nil, o.Rules.GroupIdleMS, nowMS)
+}
+
 // oldestWaiter caches the lowest seen-time in a line, for one stream under one CONSUMERTTL.
 type oldestWaiter struct {
 	stream *machine.Object
@@ -38,11 +55,12 @@ func (l *line) appendWaiting(dst [][]byte, o *machine.Object, nowMS int64) [][]b
 	if c := g.Active(); c != nil && l.firstOf(c.Name()) != nil {
 		return append(dst, group, c.Name())
 	}
-	if o.Rules == nil || o.Rules.GroupIdleMS == 0 {
-		return dst
+	lagMS := int64(maxGroupLagMS)
+	if o.Rules != nil && o.Rules.GroupIdleMS > 0 {
+		lagMS = min(lagMS, o.Rules.GroupIdleMS/groupIdleParts)
 	}
 	for c := range l.consumers(g) { // one of them keeps the group from going idle
-		if nowMS-c.SeenMS >= o.Rules.GroupIdleMS/groupIdleParts {
+		if nowMS-c.SeenMS >= lagMS {
 			dst = append(dst, group, c.Name())
 		}
 		break

@@ -100,6 +100,33 @@ func TestBlockedWorkersOutlastTheirRules(t *testing.T) {
 	}
 }
 
+func TestNewGroupIdleSparesALiveGroup(t *testing.T) {
+	const poll = "tick 100\nXREADGROUP GROUP g c STREAMS s >\n"
+	for name, read := range map[string]func(fleet){
+		"polls": func(f fleet) { f.playLines(strings.Repeat(poll, 40)) },
+		"blocks": func(f fleet) {
+			f.say("b", "XREADGROUP GROUP g c BLOCK 12000 STREAMS s >")
+			f.playLines(strings.Repeat("XADD s DELAY 1ms TTL 1ms * f v\ntick 1000\n", 12))
+		},
+	} {
+		for _, rule := range []string{"XCFGSET s GROUPIDLE 3s", "XPOLICY SET p MATCH s GROUPIDLE 3s"} {
+			t.Run(name, func(t *testing.T) {
+				f := newFleet(t, machine.NewestLevel, `XGROUP CFGSET s g RETRY yes MAXPENDING 1
+					XCFGSET s DELETEACKED yes
+					XGROUP CREATE s other 0
+					XADD s * f v
+					XADD s * f v
+					XREADGROUP GROUP g c STREAMS s >
+					XREADGROUP GROUP other c NOACK STREAMS s >`)
+				read(f)
+				const other = "\nXREADGROUP GROUP other c STREAMS s >\n"
+				f.playLines(rule + other + "tick 100\nXLEN s => :2\ntick 2000" + other + "tick 2000\ntick 100\nXLEN s => :0")
+				f.follower(t)
+			})
+		}
+	}
+}
+
 func TestLogOfAJobIgnoresOtherStreams(t *testing.T) {
 	logged := func(streams int) (job, empty int) {
 		f := newFleet(t, machine.NewestLevel, "")

@@ -21,7 +21,7 @@ func (d *delivery) skips(o *machine.Object, after stream.ID, minIdle int64) bool
 		return false
 	}
 	c := g.Consumer(op.Consumer)
-	return c != nil && c.Try(op.AtMS)
+	return c != nil && g.Try(c, op.AtMS)
 }
 
 // mayFind reports whether `>` may deliver an entry in g, or do other work.
