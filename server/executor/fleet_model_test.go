@@ -114,6 +114,7 @@ func TestNoReaderMissesAWakeUp(t *testing.T) {
 			for _, command := range commands {
 				w.run(f, command)
 			}
+			f.tick(0) // readers wait for timed work that the commands have made due
 			for n, group := range []string{"g0", "g1"} {
 				reader := f.client(workerName(n))
 				for !reader.parked {
