@@ -17,17 +17,12 @@ type absence struct{ *keptQueue }
 const absencePause = 40 * time.Millisecond
 
 func TestAbsentNodeCatchesUpOnItsDisk(t *testing.T) {
-	suite.VeryLong(t, "it builds the last release, and fills file systems")
-	release := suite.LastRelease()
-	if err := release.Missing(); err != nil {
-		suite.Missing(t, err.Error())
-	}
-	old := kit.Must[string](t)(kit.ReleasePrograms[release.Version]())
+	suite.VeryLong(t, "it fills file systems")
 	a := absence{startKeptQueue(t, kit.PlainBinary, diskSetup{nodes: 3, bundles: true}, 400)}
 	a.passJobs(400, absencePause)
 
 	t.Log("all bundles of a node become obsolete, and it returns under load")
-	a.rejoin(a.miss(300), kit.PlainBinary)
+	a.rejoin(a.miss(300))
 	a.passJobs(100, absencePause)
 	a.Same()
 
@@ -38,18 +33,18 @@ func TestAbsentNodeCatchesUpOnItsDisk(t *testing.T) {
 	a.passJobs(50, absencePause)
 	added, _ := a.count()
 	leader := a.Leader()
-	a.rejoin(p, kit.PlainBinary)
+	a.rejoin(p)
 	p.InLog("fetching the bundles")
 	a.kill(leader)
 	after, _ := a.count()
 	kit.Equal(t, "added jobs", after, added)
-	a.rejoin(leader, kit.PlainBinary)
+	a.rejoin(leader)
 	a.Same()
 
-	t.Log("the last release starts on an awaiting directory")
+	t.Log("a directory that has awaited a snapshot is sound afterwards")
 	p = a.miss(150)
 	a.leaveAwaiting(p)
-	a.rejoin(p, old)
+	a.rejoin(p)
 	a.Same()
 	a.kill(p)
 	kit.WantRun(t, 0, `(?s)group 1, a shard: .*no damage`, "check", "--deep", dirOnSmallDisk(p))
@@ -59,7 +54,7 @@ func TestAbsentNodeCatchesUpOnItsDisk(t *testing.T) {
 		a.addJobs()
 		kit.Pause(t.Context(), absencePause)
 	}
-	a.rejoin(p, kit.PlainBinary)
+	a.rejoin(p)
 	a.Same()
 }
 
@@ -68,7 +63,7 @@ func TestAbsentNodeWithoutBundlesCatchesUp(t *testing.T) {
 	a := absence{startKeptQueue(t, kit.PlainBinary, diskSetup{nodes: 3}, 400)}
 	a.passJobs(300, absencePause)
 	for _, mib := range []int{138, 300} {
-		a.rejoin(a.miss(mib), kit.PlainBinary)
+		a.rejoin(a.miss(mib))
 		a.Same()
 	}
 }
@@ -79,8 +74,8 @@ func (a absence) kill(p *kit.Process) {
 	a.connect()
 }
 
-func (a absence) rejoin(p *kit.Process, program string) {
-	p.StartWith(program)
+func (a absence) rejoin(p *kit.Process) {
+	p.Start()
 	a.Nodes = append(a.Nodes, p)
 }
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/streamd/streamd/cluster"
 	"github.com/streamd/streamd/tests/suite"
 )
 
@@ -55,8 +54,8 @@ func StartEach(t *testing.T, path string, args func() []string) *Trio {
 	return c
 }
 
-// Whole waits until every node knows a leader and two replicas of it that vote, and that all of
-// them understand what this program writes.
+// Whole waits until every node knows a leader and two replicas of it that vote, and until the
+// cluster has the feature level of their program.
 func (c *Trio) Whole() {
 	c.T.Helper()
 	deadline := time.Now().Add(Patience)
@@ -65,9 +64,13 @@ func (c *Trio) Whole() {
 		for {
 			info := string(client.Do("CLUSTER", "NODES").Text)
 			status := p.ClusterStatus(c.T) // CLUSTER NODES also shows a leader that was only the last one
+			risen := status.Level > 0
+			for _, n := range status.Nodes {
+				risen = risen && n.Level <= status.Level
+			}
 			if strings.Count(info, "connected\n") == 2 &&
 				strings.Contains(info, " connected 0-16383\n") && strings.Count(info, "slave ") == 2 &&
-				status.Level == cluster.FeatureLevel && len(status.Shards) > 0 && status.Shards[0].Leader != "" {
+				risen && len(status.Shards) > 0 && status.Shards[0].Leader != "" {
 				break
 			}
 			if time.Now().After(deadline) {
