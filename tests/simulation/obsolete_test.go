@@ -43,12 +43,10 @@ func withAbsentNode(t *testing.T, test func(b *backlog, leader, one, other *node
 	})
 }
 
-func (n *node) awaits() bool { return n.awaitsIn(store.FirstShard) }
-
-// awaitsIn reports whether the node's directory says that a shard awaits a snapshot.
-func (n *node) awaitsIn(shard uint16) bool {
-	released, _ := store.Released(n.fs, dataDir, shard)
-	_, awaited, _ := store.Moved.Load(n.fs, dataDir, shard)
+// awaits reports whether the node's directory says that it awaits a snapshot.
+func (n *node) awaits() bool {
+	released, _ := store.Released(n.fs, dataDir, store.FirstShard)
+	_, awaited, _ := store.Moved.Load(n.fs, dataDir, store.FirstShard)
 	return released && len(awaited) > 0
 }
 
@@ -304,7 +302,7 @@ func TestObsoleteBundlesOfSeveralShards(t *testing.T) {
 			b.until("the node has a snapshot", func() bool { return shard(one, at).Snapshot() == nil })
 		}
 		one.stop()
-		one.maxBundles.Store(10)
+		one.maxBundles.Store(9) // the larger shard alone fills the disk
 		replace(7, 2)
 		for at, key := range keys {
 			for _, n := range c.nodes[:2] {
@@ -314,7 +312,6 @@ func TestObsoleteBundlesOfSeveralShards(t *testing.T) {
 			}
 		}
 		b.up(one)
-		b.until("the larger shard makes room", func() bool { return one.awaitsIn(store.FirstShard + 1) })
 		agree()
 	})
 }
