@@ -95,3 +95,24 @@ func TestEntriesLeaveAFragmentedMemory(t *testing.T) {
 	}
 	c.Want(":30000", "XLEN", "jobs")
 }
+
+// The history reaches the size at which KEEP gives way only with 94 % of the pages occupied.
+func TestDrainedQueueAmongHolesTakesJobs(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t)
+	keys := rand.New(rand.NewPCG(1, 1)).Perm(145_000)
+	onCache(c, slices.Sorted(slices.Values(keys)), "SET", strings.Repeat("v", 1000))
+	onCache(c, keys[:len(keys)*3/4], "DEL")
+	c.RunLines("XGROUP CREATE jobs g 0 MKSTREAM", "XCFGSET jobs KEEP 1d")
+	job := strings.Repeat("v", holesJobBytes)
+	for range 12_000 {
+		var id string
+		kit.Until(t, "the queue takes a job", func() bool {
+			reply := c.Do("XADD", "jobs", "*", "f", job)
+			id = string(reply.Text)
+			return reply.Err() == nil
+		})
+		c.Do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "jobs", ">")
+		c.Want(":1", "XACK", "jobs", "g", id)
+	}
+}
