@@ -6,17 +6,18 @@ import (
 	"slices"
 )
 
-// MaxUnloggedMS bounds how far the last attempt of a consumer may be ahead of its SeenMS.
-const MaxUnloggedMS = 5000
+// maxUnloggedMS bounds how far the last attempt of a consumer may be ahead of its SeenMS.
+const maxUnloggedMS = 5000
 
 // TriedMS returns the last attempt that this node knows, even if it is not in the log. That time is
-// no part of the state, so the effect of an op must not depend on it.
+// no part of the state, so the effect of an op must not depend on it. Only a leader's choice of
+// arguments may, see AppendUnheard.
 func (c *Consumer) TriedMS() int64 { return c.SeenMS + int64(c.unloggedMS) }
 
 // Try notes an attempt of c for TriedMS alone. It reports false if the attempt needs See.
 func (g *Group) Try(c *Consumer, nowMS int64) bool {
 	ahead := nowMS - c.SeenMS
-	if ahead < 0 || ahead >= MaxUnloggedMS {
+	if ahead < 0 || ahead >= maxUnloggedMS {
 		return false
 	}
 	c.unloggedMS = uint16(ahead)
