@@ -14,6 +14,16 @@ const maxUnloggedMS = 5000
 // arguments may, see AppendUnheard.
 func (c *Consumer) TriedMS() int64 { return c.SeenMS + int64(c.unloggedMS) }
 
+// TriedAfter reports whether the TriedMS of any consumer is later than ms.
+func (g *Group) TriedAfter(ms int64) bool {
+	for c := range g.peekAll {
+		if c.TriedMS() > ms {
+			return true
+		}
+	}
+	return false
+}
+
 // Try notes an attempt of c for TriedMS alone. It reports false if the attempt needs See.
 func (g *Group) Try(c *Consumer, nowMS int64) bool {
 	ahead := nowMS - c.SeenMS

@@ -137,3 +137,9 @@ func TestApplyPointsOutShortKeep(t *testing.T) {
 		s.apply("policies: {p: {match: q, "+options+"}}", 0, "made 1", "--strict")
 	}
 }
+
+func TestStrictAllowsAGroupThatOverridesAPause(t *testing.T) {
+	s := newDefinedServer(t, "XGROUP CREATE jobs:a g 0 MKSTREAM PAUSED no")
+	const file = "{policies: {p: {match: 'jobs:*', paused: yes}}, streams: {'jobs:b': {groups: {g: {paused: no}}}}}"
+	s.apply(file, 0, "made", "--strict")
+}

@@ -1,7 +1,11 @@
 package executor
 
 import (
+	"slices"
+
+	"github.com/streamd/streamd/internal/policy"
 	"github.com/streamd/streamd/server/machine"
+	"github.com/streamd/streamd/server/session"
 	"github.com/streamd/streamd/server/shard"
 )
 
@@ -30,6 +34,22 @@ func (o *observer) Changed(db int, key []byte, c machine.Change) {
 func (o *observer) GroupReady(db int, key, group []byte) {
 	o.Changed(db, key, 0)
 	o.ex.parked.wakeGroup(db, key, group)
+}
+
+// Blocked reports whether a client waits in XREADGROUP for a group. Only the leader knows.
+func (o *observer) Blocked(db int, key, group string) (blocked, known bool) {
+	if q := o.ex.parked.byKey[session.WatchKey{DB: db, Key: key}]; q != nil {
+		reads := func(l *line) bool { return l.condition.kind == "" && l.condition.group == group }
+		blocked = q.find(waitCondition{group: group, minIdleMS: -1}) != nil || q.claims && slices.ContainsFunc(q.lines, reads)
+	}
+	return blocked, o.sh.Leads()
+}
+
+// PauseOverridden logs a group that goes on although a policy pauses it.
+func (o *observer) PauseOverridden(key string, group []byte) {
+	op := &machine.Op{Logged: machine.Logged{Kind: machine.XGroupCfgSet, Key: []byte(key), Group: group}}
+	const text = "the group's own PAUSED no overrides the pause of a policy: XGROUP CFGSET key group PAUSED default pauses it"
+	o.ex.warnings.logWarning(op, policy.Warning{Text: text})
 }
 
 // Flushed implements machine.Observer.

@@ -36,4 +36,6 @@ type Observer interface {
 type groupObserver interface {
 	// GroupReady is Changed with Ready, for the readers of one group. That name never changes.
 	GroupReady(db int, key, group []byte)
+	// PauseOverridden is for the log: a policy pauses the group, but its own option wins.
+	PauseOverridden(key string, group []byte)
 }

@@ -71,6 +71,22 @@ func (m *Machine) SetPolicies(all policy.List, changed ...policy.Policy) {
 	m.rollOut(wideChange{before: before, changed: changed})
 }
 
+// reportOverrides tells the observer which groups of o go on although a policy pauses them.
+func reportOverrides(m *Machine, o *Object) {
+	observer, ok := m.Observer.(groupObserver)
+	if !ok {
+		return
+	}
+	for g := range o.Groups.Ascend {
+		if own, _ := g.Options().Get(policy.Paused); own != "no" {
+			continue
+		}
+		if rules := m.policies.GroupRules(o.key, string(g.Name()), policy.Values{}); rules != nil && rules.Paused {
+			observer.PauseOverridden(o.key, g.Name())
+		}
+	}
+}
+
 func applyTo(changed []policy.Policy, key string) bool {
 	for i := range changed {
 		if changed[i].Applies(key) {

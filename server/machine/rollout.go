@@ -180,6 +180,7 @@ func (m *Machine) catchUpTo(o *Object, to uint32) {
 			streams().Resume(o, c.atMS, c.awayMS)
 		} else {
 			more = streams().Govern(m, o) || more
+			reportOverrides(m, o)
 		}
 		m.settled(o) // between ops, nothing else calls settled
 	}

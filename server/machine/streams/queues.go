@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 	"slices"
+	"strings"
 
 	"github.com/streamd/streamd/groups"
 	"github.com/streamd/streamd/internal/policy"
@@ -22,6 +23,8 @@ type queueFigures struct {
 	warning string // see warningOf
 	group   GroupFigures
 
+	troubles string // see listTroubles
+
 	unread   int64 // exact number of unread entries; group.Lag is the figure that Redis answers
 	delayed  int64 // delayed entries of the stream
 	dead     int64 // dead letters of the group that still exist, or unknownCount
@@ -39,6 +42,16 @@ type queueFigures struct {
 // Troubles lists the problems that a queue can have, the worst last. The first item means no
 // problem.
 var Troubles = [...]string{"", "paused", "late", "no-consumers", "dead-letters", "dead-letters-waiting", "on-hold"}
+
+// MergeTroubles returns the names in lists with commas, each once and the worst first. Names of a
+// later release come last.
+func MergeTroubles(lists ...string) []string {
+	names := strings.FieldsFunc(strings.Join(lists, ","), func(r rune) bool { return r == ',' })
+	slices.SortFunc(names, func(a, b string) int {
+		return cmp.Or(slices.Index(Troubles[:], b)-slices.Index(Troubles[:], a), cmp.Compare(a, b))
+	})
+	return slices.Compact(names)
+}
 
 // An unfinished entry of this age makes its queue late. A queue without consumers is in trouble
 // sooner.
@@ -219,7 +232,7 @@ func (h topQueues) write(w *resp.Writer) int {
 
 // write writes a row of XQUEUES. Later releases may add values at its end.
 func (q *queueFigures) write(w *resp.Writer) {
-	w.Map(14 + min(len(q.warning), 1) + int(3*min(q.skipped, 1)+min(q.deletedEarly, 1)))
+	w.Map(14 + min(len(q.warning), 1) + min(len(q.troubles), 1) + int(3*min(q.skipped, 1)+min(q.deletedEarly, 1)))
 	w.BulkString("key")
 	w.BulkString(q.key)
 	w.BulkString("group")
@@ -269,5 +282,9 @@ func (q *queueFigures) write(w *resp.Writer) {
 	}
 	if q.deletedEarly > 0 {
 		infoInt(w, "deleted-early", q.deletedEarly)
+	}
+	if q.troubles != "" {
+		w.BulkString("troubles")
+		w.BulkString(q.troubles)
 	}
 }

@@ -137,6 +137,7 @@ func (r *queueRanker) rateQueue(o *machine.Object, g *groups.Group, b *groups.Ba
 	}
 	q := &r.measured
 	*q = measureQueue(r.m, r.db, o, g, b)
+	q.troubles = listTroubles(r.m, r.db, q, g, *b)
 	q.unneededEntries = r.unneeded
 	q.finishedBytes = bytesOfSome(q.finished, o.Stream.Len(), o.Stream.DataBytes())
 	q.skippedBytes = bytesOfSome(q.skipped, o.Stream.Len(), o.Stream.DataBytes())

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"maps"
 
 	"github.com/streamd/streamd/groups"
@@ -411,7 +412,7 @@ func (t *traceWriter) group(m *machine.Machine, o *machine.Object, g *groups.Gro
 	case pending && p.Retry:
 		t.row(p.SinceMS, traceRetry, name, owner, p.Count)
 	case pending && p.Owner != nil:
-		t.row(p.SinceMS, traceDelivered, name, owner, p.Count)
+		t.row(cmp.Or(g.Receipt(p.ID).AtMS, p.SinceMS), traceDelivered, name, owner, p.Count)
 	case pending && g.Rules() != nil && g.Rules().VisibilityMS > 0:
 		t.row(0, traceRetry, name, "", p.Count) // at once
 	case pending:
