@@ -91,11 +91,22 @@ func act(v *visit) answer {
 		q := question{a.label, a.warns(f), shownCommand(words), "do?" + v.request.URL.RawQuery, v.back(), v.request.PostForm}
 		return (&frame{visit: v, Name: "question", Page: q}).render()
 	}
+	return v.report(v.perform(a, f, words))
+}
+
+// perform sends the commands of an action, and returns the result of the last one.
+func (v *visit) perform(a *action, f form, words []string) notice {
 	reply, err := v.carryOut(a, f, words)
-	if err != nil {
-		return v.report(notice{Text: oom.Unquoted(err.Error()), Command: shownCommand(words), Failed: true})
+	if err == nil && a.next != nil {
+		if next := a.next(v, f); next != nil {
+			words = next
+			reply, err = v.carryOut(a, f, words)
+		}
 	}
-	return v.report(notice{Text: a.done(f, reply), Command: shownCommand(words)})
+	if err != nil {
+		return notice{Text: oom.Unquoted(err.Error()), Command: shownCommand(words), Failed: true}
+	}
+	return notice{Text: a.done(f, reply), Command: shownCommand(words)}
 }
 
 // carryOut sends the command of an action. The error says whether the command may have taken

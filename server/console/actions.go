@@ -26,6 +26,8 @@ type action struct {
 	edited func(v *visit, f form) ([]string, error)
 	input  input // what the user types, without an editor
 	ifNull error // the failure that a null reply stands for
+	// next returns a second command if the first one was not enough, else nil.
+	next func(v *visit, f form) []string
 
 	selects bool // the action needs at least one id
 	counts  bool // the dead letters that match are counted first, see countLetters
@@ -113,14 +115,28 @@ func setOption(f form) []string {
 	return []string{"XCFGSET", f.key(), option, value}
 }
 
+func setPaused(f form, value string) []string {
+	return []string{"XGROUP", "CFGSET", f.key(), f.group(), "PAUSED", value}
+}
+
+// overridePause returns the command that resumes a group if a policy may still pause it. That is
+// the last resort, because the group then ignores later policies too.
+func overridePause(v *visit, f form) []string {
+	if textOf(named(v.askIfAllowed(f.key(), "XGROUP", "CFGGET", f.key(), f.group()), "PAUSED")) == "no" {
+		return nil
+	}
+	return setPaused(f, "no")
+}
+
 // actions has all buttons by their names.
 var actions = map[string]*action{
 	"pause": {
-		label: "Pause", words: fixed(func(f form) []string { return []string{"XGROUP", "CFGSET", f.key(), f.group(), "PAUSED", "yes"} }),
+		label: "Pause", words: fixed(func(f form) []string { return setPaused(f, "yes") }),
 		done: says("Paused. Workers finish the messages that they have, and get no more."),
 	},
 	"resume": {
-		label: "Resume", words: fixed(func(f form) []string { return []string{"XGROUP", "CFGSET", f.key(), f.group(), "PAUSED", "no"} }),
+		label: "Resume", words: fixed(func(f form) []string { return setPaused(f, "default") }),
+		next: overridePause,
 		done: says("Workers get messages again."),
 	},
 	"option": {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+
+	"github.com/streamd/streamd/groups"
 )
 
 // groupView is the page of a consumer group.
@@ -63,15 +65,15 @@ var flowOptions = []string{"KEYFIELD", "KEYORDER", "MAXPENDING", "RATE", "SINGLE
 func groupPage(v *visit) any {
 	key, name := v.param("key"), v.param("group")
 	p := &groupView{Key: key, Group: name}
-	groups, _ := v.groupsOf(key)
-	i := slices.IndexFunc(groups, func(g groupFigures) bool { return g.Name == name })
+	all, _ := v.groupsOf(key)
+	i := slices.IndexFunc(all, func(g groupFigures) bool { return g.Name == name })
 	if i < 0 {
 		if len(v.Problems) == 0 {
 			v.problem(errors.New("there is no such group, or this user may not see it"))
 		}
 		return p
 	}
-	p.Exists, p.groupFigures, p.Rates, p.Options = true, groups[i], v.ratesOf(key, name), v.optionsOf(key, name)
+	p.Exists, p.groupFigures, p.Rates, p.Options = true, all[i], v.ratesOf(key, name), v.optionsOf(key, name)
 	p.Times = v.timesOf(key, name, p.Pending)
 	counters := v.askIfAllowed(key, "XGROUP", "CFGGET", key, name)
 	p.Paused = textOf(named(counters, "PAUSED")) == "yes"
@@ -83,6 +85,7 @@ func groupPage(v *visit) any {
 	slices.SortStableFunc(p.Members, func(a, b consumer) int { return cmp.Compare(b.Pending, a.Pending) })
 	p.Members, p.ConsumerPaging = pageOf(v, "consumers", p.Members)
 	p.readPending(v)
+	p.countFromDeliveries(v)
 	p.Jobs = v.jobsOf(key, slices.Concat(p.Held, p.Due))
 	if slices.ContainsFunc(p.Options, func(o option) bool { return o.Source != "default" && slices.Contains(flowOptions, o.Name) }) {
 		for _, row := range v.askIfAllowed(key, "XGROUP", "KEYS", key, name, "COUNT", strconv.Itoa(pageRows)).Elems {
@@ -121,5 +124,25 @@ func (p *groupView) readPending(v *visit) {
 	}
 	for _, row := range v.askIfAllowed(p.Key, words...).Elems {
 		p.Due = append(p.Due, pending{textOf(at(row, 0)), textOf(at(row, 1)), intOf(at(row, 3)), intOf(at(row, 2)), textOf(at(row, 4))})
+	}
+}
+
+// countFromDeliveries replaces the idle times in p.Held, which heartbeats reset, by the ages of the
+// receipts. XPENDING lists receipts for one consumer at a time.
+func (p *groupView) countFromDeliveries(v *visit) {
+	receipts := map[string][]byte{}    // by id
+	asked := map[string]bool{"": true} // by consumer
+	for i, held := range p.Held {
+		if !asked[held.Consumer] && len(v.Problems) == 0 {
+			asked[held.Consumer] = true
+			rows := v.ask(p.Key, "XPENDING", p.Key, p.Group, held.ID, p.Held[len(p.Held)-1].ID,
+				strconv.Itoa(pageRows), held.Consumer, "WITHRECEIPTS")
+			for _, row := range rows.Elems {
+				receipts[textOf(at(row, 0))] = at(row, 4).Text
+			}
+		}
+		if r, ok := groups.ParseReceipt(receipts[held.ID]); ok {
+			p.Held[i].MS = max(held.MS, v.NowMS()-r.AtMS)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
@@ -72,6 +73,7 @@ func (q *queue) addPartition(name partitions.Name, part *queue) {
 	q.Delayed, q.Dead = q.Delayed+part.Delayed, q.Dead+part.Dead
 	q.FinishedBytes += part.FinishedBytes
 	q.SkippedBytes += part.SkippedBytes
+	q.Troubles = strings.Join(append(q.AllTroubles(), part.AllTroubles()...), ",")
 	q.Warning = cmp.Or(q.Warning, part.Warning)
 	q.Consumers = max(q.Consumers, part.Consumers) // a worker reads all partitions
 	q.OldestMS, q.Paused = max(q.OldestMS, part.OldestMS), q.Paused || part.Paused

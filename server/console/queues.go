@@ -21,6 +21,7 @@ type queue struct {
 	FinishedBytes    int64 // of the stream
 	SkippedBytes     int64 // of the stream
 	Trouble, Warning string
+	Troubles         string // all of them, with commas; "" from a node of 0.8.0
 	DLQ              string // "" if the group has made no dead letters
 	Rates            *rates // nil: not known
 
@@ -35,11 +36,14 @@ var troubleWords = map[string]string{
 	"filters-all": "filters all out", "no-retries": "never retries", "no-group": "no worker has started",
 }
 
-// TroubleText returns the queue's trouble in words.
-func (q *queue) TroubleText() string { return cmp.Or(troubleWords[q.Trouble], q.Trouble) }
+// AllTroubles returns the queue's troubles, the worst first.
+func (q *queue) AllTroubles() []string { return streams.MergeTroubles(q.Trouble, q.Troubles) }
 
-// WarningText returns the queue's warning in words.
-func (q *queue) WarningText() string { return cmp.Or(troubleWords[q.Warning], q.Warning) }
+// Has reports whether the queue has a trouble.
+func (q *queue) Has(trouble string) bool { return slices.Contains(q.AllTroubles(), trouble) }
+
+// InWords returns a trouble or a warning in words.
+func (*queue) InWords(name string) string { return cmp.Or(troubleWords[name], name) }
 
 // severity is 0 if all is well. A warning or an unknown trouble counts like the least trouble.
 func (q *queue) severity() int {
@@ -83,6 +87,7 @@ func (v *visit) askQueues(options ...string) (list []*queue) {
 			Consumers:     number("consumers"),
 			OldestMS:      number("oldest-ms"),
 			Trouble:       text("trouble"),
+			Troubles:      text("troubles"),
 			DLQ:           text("dlq"),
 			Warning:       text("warning"),
 			FinishedBytes: number("finished-bytes"),

@@ -108,7 +108,7 @@ async function failures(page, redis) {
 async function queues(page, redis) {
   await page.goto("/");
   await act(page, button(row(page, "billing"), "Pause"), { says: /Paused/, command: /XGROUP CFGSET orders billing PAUSED yes/ });
-  await act(page, button(row(page, "billing"), "Resume"), { says: /again/, command: /PAUSED no/ });
+  await act(page, button(row(page, "billing"), "Resume"), { says: /again/, command: /PAUSED default/ });
   await search(page, "audi");
   await press(page, link(page, "audit"));
   await page.getByText("Add a message").click();
