@@ -72,7 +72,7 @@ func TestQueuesShowTroublesAndFinished(t *testing.T) {
 		"XADD worked * f "+strings.Repeat("v", 2<<20), "XGROUP CREATE worked g 0",
 		"XREADGROUP GROUP g c NOACK STREAMS worked >")
 	_, table, _ := streamd("queues", "--addr", s.Addr)
-	if !strings.Contains(oneBlank(table), " - no-consumers\nslip g 0 0 0 0 0 - - paused,no-retries\n") {
+	if !strings.Contains(oneBlank(table), " - no-consumers,late\nslip g 0 0 0 0 0 - - paused,no-retries\n") {
 		t.Error(table)
 	}
 	_, table, _ = streamd("queues", "--addr", s.Addr, "--finished", "--count", "1")

@@ -13,6 +13,7 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/clusterctl"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/cmd/streamd/internal/importer"
+	"github.com/streamd/streamd/cmd/streamd/internal/queues"
 	"github.com/streamd/streamd/server/admin"
 )
 
@@ -37,6 +38,8 @@ type serverStatus struct {
 	Cluster           *admin.ClusterStatus `json:"cluster,omitempty"`
 	Findings          []facts.Finding      `json:"findings,omitzero"` // nil: the server has no checks
 	Backup            *backupStatus        `json:"backup,omitempty"`  // nil: there is no continuous backup
+
+	Troubled *queues.Troubled `json:"troubled_queues,omitempty"` // nil: none that the user may see
 
 	DeletedEarly *earlyStatus `json:"deleted_early,omitempty"` // nil: none lately, or the server does not tell
 }
@@ -82,6 +85,9 @@ failing backup. Each finding says what to do.`,
 	cmd.Flags().BoolVar(&check, "check", false, "exit with 6 if there is a finding")
 	return probing(cmd, 5*time.Second, func(c *connect.Conn) error {
 		s, unready := askStatus(c)
+		if s.Ready {
+			s.Troubled = queues.CountTroubled(c)
+		}
 		if unready == nil && check {
 			unready = checkFindings(s.Findings)
 		}
@@ -157,6 +163,9 @@ func (s *serverStatus) write(w io.Writer) error {
 	}
 	if s.Source != nil {
 		t.Row("source", s.Source.String())
+	}
+	if s.Troubled != nil {
+		t.Row("trouble", s.Troubled.String())
 	}
 	if s.DeadLetters > 0 {
 		t.Row("queues", fmt.Sprintf("%d dead letters since the start", s.DeadLetters))

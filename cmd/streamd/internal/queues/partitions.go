@@ -1,8 +1,10 @@
 package queues
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
@@ -93,9 +95,7 @@ func (q *Queue) addPartition(name partitions.Name, part *Queue) {
 	for _, figure := range []string{"oldest-ms", "consumers"} { // a worker reads all partitions
 		q.Values[figure] = max(q.Number(figure), part.Number(figure))
 	}
-	if part.troubleRank() > q.troubleRank() {
-		q.Values["trouble"] = part.Values["trouble"]
-	}
+	q.addTroubles(part)
 	if q.Values["warning"] == nil && part.Values["warning"] != nil {
 		q.names = append(q.names, "warning")
 		q.Values["warning"] = part.Values["warning"]
@@ -108,7 +108,14 @@ func (q *Queue) addPartition(name partitions.Name, part *Queue) {
 	}
 }
 
-func (q *Queue) troubleRank() int {
-	trouble, _ := q.Values["trouble"].(string)
-	return slices.Index(streams.Troubles[:], trouble)
+func (q *Queue) addTroubles(part *Queue) {
+	all := streams.MergeTroubles(q.text("trouble"), q.text("troubles"), part.text("trouble"), part.text("troubles"))
+	if len(all) == 0 {
+		return
+	}
+	if q.Values["troubles"] == nil {
+		q.names = append(q.names, "troubles")
+	}
+	q.Values["troubles"] = strings.Join(all, ",")
+	q.Values["trouble"] = cmp.Or(streams.MergeTroubles(q.text("trouble"), part.text("trouble"))...)
 }

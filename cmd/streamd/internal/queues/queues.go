@@ -11,6 +11,7 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/clusterctl"
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/machine/streams"
 )
 
 // Queue is a row of XQUEUES: names and values in the server's order. Later releases may add names.
@@ -21,9 +22,11 @@ type Queue struct {
 }
 
 // Name returns the key of the stream.
-func (q *Queue) Name() string {
-	name, _ := q.Values["key"].(string)
-	return name
+func (q *Queue) Name() string { return q.text("key") }
+
+func (q *Queue) text(name string) string {
+	text, _ := q.Values[name].(string)
+	return text
 }
 
 // Number returns a value, 0 if it is unknown.
@@ -32,13 +35,10 @@ func (q *Queue) Number(name string) int64 {
 	return n
 }
 
-// Troubles returns the queue's worst trouble, its pause and its warning, as far as it has them.
-func (q *Queue) Troubles() (list []string) {
-	trouble, _ := q.Values["trouble"].(string)
-	if trouble != "" {
-		list = append(list, trouble)
-	}
-	if q.Values["paused"] == "yes" && trouble != "paused" {
+// Troubles returns the queue's troubles, the worst first, and then its warnings.
+func (q *Queue) Troubles() []string {
+	list := streams.MergeTroubles(q.text("trouble"), q.text("troubles")) // 0.8.0 has only the first
+	if q.Values["paused"] == "yes" && !slices.Contains(list, "paused") {
 		list = append(list, "paused")
 	}
 	if warning, ok := q.Values["warning"].(string); ok {
