@@ -84,6 +84,7 @@ type Node struct {
 
 	users    users
 	guessers guessers
+	failures failureLog
 	freshMS  [MaxShards]atomic.Int64 // by shard, see SetFresh
 	outbox   []byte                  // messages of the round under way, for other nodes
 	pushes   pushes

@@ -58,11 +58,8 @@ func (n *Node) LoginDelay(s *Session, name []byte) int64 {
 	}
 	if !within(g.loggedMS, now, guessLogMS) && n.guessers.mayLog(now) {
 		g.loggedMS = now
-		if len(name) > maxLoggedBytes {
-			name = name[:maxLoggedBytes]
-		}
 		n.Logger.Warn("many logins failed: replies to further logins from this address are delayed",
-			"addr", s.Conn.RemoteAddr(), "user", n.Settings.ForLog(string(name)))
+			"addr", s.Conn.RemoteAddr(), "user", n.userForLog(name))
 	}
 	g.late++
 	return min(int64(g.late)*delayStepMS, maxLoginDelayMS)

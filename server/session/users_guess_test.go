@@ -39,7 +39,7 @@ func TestLoginDelay(t *testing.T) {
 		t.Error("another address waits")
 	}
 	text := log.String()
-	if strings.Count(text, "\n") != 1 || !strings.Contains(text, "addr=10.0.0.1:6000 user=default") ||
+	if strings.Count(text, "many logins") != 1 || !strings.Contains(text, "addr=10.0.0.1:6000 user=default") ||
 		strings.Contains(text, "wrong") {
 		t.Errorf("log:\n%s", text)
 	}

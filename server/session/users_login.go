@@ -65,6 +65,7 @@ func (n *Node) switchUser(s *Session, name string, rights *acl.User) {
 
 func (n *Node) loginFailed(s *Session, command, name []byte) {
 	n.guessers.failed(Source(s.Conn.RemoteAddr()), n.Host.NowMS())
+	n.failures.add(n, s, name)
 	where := TopLevel
 	if s.Deny {
 		where = InTransaction
