@@ -23,6 +23,7 @@ type delivery struct {
 	job         atomic.Pointer[limitedRun] // nil unless a job with limits runs
 
 	confirmedAt atomic.Int64 // the worker's uptime at the read, or at the last confirmed heartbeat
+	longAt      atomic.Int64 // the uptime at which the log reports a long run
 	done        atomic.Bool  // the outcome is decided
 	returned    atomic.Bool  // the handler has ended
 	lost        atomic.Bool  // the log has reported the loss

@@ -83,6 +83,7 @@ func (w *worker) start(reply any) (n int) {
 			d.words = as[[]any](parts[1])
 			d.last = attempts > 0 && d.attempt >= attempts
 			d.confirmedAt.Store(int64(now))
+			d.longAt.Store(int64(now + longRun))
 			w.admit(values, d)
 			if w.reading.Err() != nil {
 				w.finish(d, outcome{verb: giveBack})

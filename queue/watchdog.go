@@ -10,7 +10,12 @@ import (
 
 var errStuck = errors.New("the handler ignores its timeout")
 
-// watchdog carries out MaxStuck and CancelWhenCutOff. It never waits for the network.
+// longRun is the time after which a job without a time limit is logged. Its heartbeats would keep a
+// handler that hangs unnoticed.
+const longRun = 15 * time.Minute
+
+// watchdog carries out MaxStuck and CancelWhenCutOff, and logs long runs. It never waits for the
+// network.
 type watchdog struct {
 	w     *worker
 	stuck []*delivery // their handlers may still run, with or without their messages
@@ -21,6 +26,10 @@ func (dog *watchdog) run(ctx context.Context) {
 	for sleep(ctx, min(w.heartbeatInterval(), 100*time.Millisecond)) {
 		dog.stuck = slices.DeleteFunc(dog.stuck, func(d *delivery) bool { return d.returned.Load() })
 		for _, d := range w.slots.running() {
+			if int64(w.uptime()) >= d.longAt.Load() && d.run().deadline.IsZero() {
+				d.longAt.Store(int64(Forever))
+				d.log().Warn("job has run for 15 minutes, and has no time limit")
+			}
 			if d.stuckFor() > 0 {
 				dog.watchStuck(d)
 			} else if w.cancelWhenCutOff && d.run().ctx.Err() == nil && d.leaseIsOver(w.uptime()) {

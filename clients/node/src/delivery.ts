@@ -34,6 +34,7 @@ export class Delivery {
   /** Its handler got stuck, so it counts against no slot. */
   vacated = false;
   lost = false;
+  longRunLogged = false;
   cancelledBy?: keyof typeof REASONS;
   outcome?: Outcome;
   readonly #job: string;

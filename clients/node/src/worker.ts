@@ -11,6 +11,7 @@ import { Settler } from "./settler";
 import { State, TICK } from "./state";
 
 const GRACE = 4000; // milliseconds for a cancelled handler to return, and again for the last replies
+const LONG_RUN = 900_000; // milliseconds after which a job without a timeout is logged
 
 /** The handle of a running worker, from `Queue.start`. */
 export class Worker {
@@ -71,9 +72,14 @@ export class Worker {
 
   #checkDeadlines(delivery: Delivery, now: number): void {
     const { timeout, cancelWhenCutOff } = this.#state.settings;
+    const limit = delivery.attempt.limits?.timeout ?? timeout;
+    if (now >= delivery.startedAt + LONG_RUN && limit === Infinity && !delivery.longRunLogged) {
+      delivery.longRunLogged = true;
+      delivery.log("warn", "job has run for 15 minutes, and has no time limit");
+    }
     if (delivery.timedOutAt) {
       if (now >= delivery.timedOutAt + GRACE) this.#watchStuck(delivery, now - delivery.timedOutAt - GRACE);
-    } else if (now >= delivery.startedAt + (delivery.attempt.limits?.timeout ?? timeout)) {
+    } else if (now >= delivery.startedAt + limit) {
       delivery.timedOutAt = now;
       delivery.cancel("timeout");
     } else if (cancelWhenCutOff && now >= Math.max(delivery.confirmedAt, delivery.startedAt) + delivery.group.lease) {

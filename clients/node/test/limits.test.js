@@ -1,7 +1,8 @@
 const { deepEqual, equal, match, ok, rejects, throws } = require("node:assert/strict");
 const { once } = require("node:events");
 const { test } = require("node:test");
-const { drain, letters, logger, scene, streamd } = require("./scene");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { drain, letters, logger, scene, streamd, until } = require("./scene");
 
 const { FakeClient, Job, Later, Queue, router } = streamd;
 const fail = () => Promise.reject(new Error("no bank"));
@@ -64,4 +65,22 @@ test("limits: slips in a definition", () => {
   throws(() => job.with({ attempts: 0 }), /attempts takes a whole number from 1/);
   throws(() => job.with({ backoff: [] }), /backoff takes a list/);
   throws(() => job.with({ timeout: 0 }), /timeout must be 1 or more/);
+});
+
+scene("limits: a long job without a timeout is logged once", async (queue) => {
+  const jobs = [new Job("hung"), new Job("limited").with({ timeout: 3600e3 })];
+  for (const job of jobs) await job.add(queue, {});
+  const now = performance.now.bind(performance);
+  const lines = [];
+  let running = 0;
+  const handle = async () => {
+    running++;
+    if (running === jobs.length) performance.now = () => now() + 900e3; // it stays, because a clock never goes back
+    while (running < jobs.length) await sleep(5);
+    await until(() => lines.length);
+    await sleep(200);
+  };
+  const warn = (line) => line.startsWith("job has run for 15 minutes") && lines.push(line);
+  await drain(queue, router(...jobs.map((job) => job.handle(handle))), { concurrency: 2, logger: { ...logger, warn } });
+  match(lines.join("\n"), /^.* job=hung$/);
 });

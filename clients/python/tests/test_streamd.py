@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, Literal
+from unittest import mock
 
 import redis
 import redis.asyncio
@@ -329,3 +330,35 @@ class Working(Case):
 
         asyncio.run(asyncio.wait_for(main(), PATIENCE))
         self.assertEqual(self.attempts(), [1] * 200)
+
+
+class LongRuns(Case):
+    def test_logged_once_without_a_timeout(self) -> None:
+        def warnings() -> int:
+            return sum("has no time limit" in line for line in logs.output)
+
+        def hang(_: Message) -> None:
+            end = time.monotonic() + PATIENCE
+            while not warnings() and time.monotonic() < end:
+                time.sleep(0.01)
+            time.sleep(0.2)
+
+        with self.assertLogs("streamd") as logs, mock.patch("streamd._worker._LONG_RUN", 0):
+            for timeout in 0, 3600:
+                self.queue.add({"n": 1})
+                self.drain(hang, timeout=timeout)
+                self.assertEqual(warnings(), 1)
+
+
+class Causes(Case):
+    def test_chained_exception(self) -> None:
+        def handle(m: Message) -> None:
+            try:
+                m.fields["amount"]
+            except KeyError as error:
+                raise ValueError("no amount") from error
+
+        self.queue.add({"n": 1})
+        self.drain(handle, attempts=1)
+        tally = client.execute_command("XSEARCH", f"{{{self.stream}}}:dead", "+", "BYCAUSE", "WITHERRORS", "TALLY")
+        self.assertIn("ValueError: no amount", str(tally))

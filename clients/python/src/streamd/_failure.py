@@ -21,7 +21,7 @@ def describe(error: BaseException) -> str:
     while len(chain) <= _MAX_CAUSES and (cause := _cause(chain[-1])) is not None and cause not in chain:
         chain.append(cause)
     messages = "\ncaused by ".join(summary(link)[: _MAX_ERROR // len(chain) - 16] for link in chain)
-    stacks = "caused at\n".join(map(_stack, chain))
+    stacks = "  caused at\n".join(map(_stack, chain))  # indented, or the server takes it for the exception
     return f"{messages}\n{stacks}"[:_MAX_ERROR].encode(errors="backslashreplace").decode()
 
 

@@ -60,6 +60,7 @@ class Delivery:
         self.refused_at: float | None = None  # when its result first found no room
         self.vacated = False  # its handler got stuck, so it counts against no slot
         self.lost = False
+        self.long_run_logged = False
         self.cancelled_by: Literal["timeout", "loss", "stop"] | None = None
         self.on_cancel: Callable[[], None] | None = None
         self.outcome: Outcome | None = None

@@ -28,6 +28,7 @@ from ._settler import Settler
 from ._state import GIVE_BACK, TICK, Delivery, State
 
 _GRACE = 4  # seconds for a cancelled handler to return, and again for the last replies
+_LONG_RUN = 900  # seconds after which a job without a timeout is logged
 _ECHO = 1  # seconds in which a further SIGINT is the same Ctrl-C, passed on by a launcher
 _READ_BYTES = 256 << 10  # a message gets no heartbeat before the whole reply has arrived
 
@@ -173,10 +174,14 @@ class Worker:
 
     def _check_deadlines(self, delivery: Delivery, now: float) -> None:
         lease_end = max(delivery.confirmed_at, delivery.started_at) + delivery.group.lease
+        timeout = delivery.message._limits.timeout or self._settings.timeout
+        if now >= delivery.started_at + _LONG_RUN and timeout == math.inf and not delivery.long_run_logged:
+            delivery.long_run_logged = True
+            delivery.log(WARNING, "job has run for 15 minutes, and has no time limit")
         if delivery.timed_out_at:
             if now >= delivery.timed_out_at + _GRACE:
                 self._watch_stuck(delivery, now - delivery.timed_out_at - _GRACE)
-        elif now >= delivery.started_at + (delivery.message._limits.timeout or self._settings.timeout):
+        elif now >= delivery.started_at + timeout:
             delivery.timed_out_at = now
             delivery.cancel("timeout")
         elif self._settings.cancel_when_cut_off and now >= lease_end:
