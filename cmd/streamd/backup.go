@@ -45,6 +45,7 @@ func backupCommand() *cobra.Command {
 			}
 			return nil
 		})
+	cmd.PreRunE = confirmTarget
 	access.define(cmd)
 	access.defineRecipients(cmd)
 	cmd.Long = `backup makes the server, or one node of each shard, write a snapshot with all acknowledged writes.
@@ -89,6 +90,7 @@ func clusterBackupCommand() *cobra.Command {
 			}
 			return run.ToWriter(unfiltered(cmd))
 		})
+	cmd.PreRunE = confirmTarget
 	cmd.Long = `backup makes one replica of each shard write a snapshot with all acknowledged writes, and fetches
 the snapshots. Clients are served meanwhile. FILE must not exist. It gets its name once it is
 complete and was read back. If FILE is -, the backup goes to standard output, and is complete only
