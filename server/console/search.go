@@ -55,8 +55,8 @@ func (l *letter) Why() string { return cmp.Or(reasons[l.Reason], l.Reason) }
 // Counted reports whether Deliveries is a number worth telling.
 func (l *letter) Counted() bool { return l.Deliveries > 0 && l.Deliveries != givenUp }
 
-// ErrorLine returns the first line of the error.
-func (l *letter) ErrorLine() string { return string(streams.ErrorLine([]byte(l.Error))) }
+// ErrorLine returns the error in one line.
+func (l *letter) ErrorLine() string { return string(streams.ErrorSummary([]byte(l.Error))) }
 
 // readFields returns the fields of a message, and those of a dead letter apart.
 func readFields(texts resp.Value) (fields []messageField, l *letter) {

@@ -37,7 +37,7 @@ func (b *backPressure) shortenFailure(m *machine.Machine, op *machine.Op) {
 		return
 	}
 	if b.refuses(m, op.DB) != nil {
-		op.SetFailure(streams.ErrorLine(op.Failure()))
+		op.SetFailure(streams.ErrorSummary(op.Failure()))
 	}
 	budget := b.memory.Budget()
 	_, g := streams.GroupAt(m, op.DB, op.Key, op.Group)
@@ -53,7 +53,7 @@ func (b *backPressure) shortenFailure(m *machine.Machine, op *machine.Op) {
 	if streams.ErrorFits(g, op, wholeBytes) {
 		return
 	}
-	op.SetFailure(streams.ErrorLine(op.Failure()))
+	op.SetFailure(streams.ErrorSummary(op.Failure()))
 	if !streams.ErrorFits(g, op, lineBytes) {
 		op.SetFailure(nil)
 	}

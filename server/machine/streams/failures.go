@@ -22,6 +22,15 @@ func ErrorLine(text []byte) []byte {
 	return bytes.TrimSpace(line)
 }
 
+// ErrorSummary is ErrorLine, but returns the exception if that line only announces a traceback.
+func ErrorSummary(text []byte) []byte {
+	line := ErrorLine(text)
+	if string(line) == "Traceback (most recent call last):" {
+		return ErrorLine(headline(text))
+	}
+	return line
+}
+
 // cutText returns at most n bytes from the beginning of text, and splits no character.
 func cutText(text []byte, n int) []byte {
 	if len(text) <= n {

@@ -50,6 +50,6 @@ func appendDue(w *resp.Writer, p groups.Pending, nowMS int64, errorsOf *groups.G
 		w.Int(max(p.SinceMS-nowMS, 0))
 	}
 	if errorsOf != nil {
-		w.Bulk(ErrorLine([]byte(errorsOf.LastError(p.ID))))
+		w.Bulk(ErrorSummary([]byte(errorsOf.LastError(p.ID))))
 	}
 }
