@@ -21,6 +21,19 @@ type Endpoint struct {
 	Login     Login       // the flags as they were given
 	// Transport replaces the dialer of package net, if it is set.
 	Transport func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	loadTLS func() (*tls.Config, error) // reads the files of TLSConfig again; nil: it cannot
+}
+
+// currentTLS returns a configuration for one connection. While a renewal has replaced only some of
+// the files, that is the first one.
+func (e Endpoint) currentTLS() *tls.Config {
+	if e.loadTLS != nil {
+		if config, err := e.loadTLS(); err == nil {
+			return config
+		}
+	}
+	return e.TLSConfig.Clone()
 }
 
 // Conn talks RESP2 to one server. It connects at its first request, and never again by itself, so
@@ -127,7 +140,7 @@ func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) 
 	if err != nil || e.TLSConfig == nil {
 		return conn, err
 	}
-	config := e.TLSConfig.Clone()
+	config := e.currentTLS()
 	host, _, _ := net.SplitHostPort(addr) // "" for a socket
 	config.ServerName = cmp.Or(config.ServerName, host)
 	secure := tls.Client(conn, config)

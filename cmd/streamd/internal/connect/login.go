@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/internal/textfile"
@@ -49,6 +50,9 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 	if e.User != "" && e.Password == "" {
 		return e, cli.Usagef("--%suser needs --%[1]spassword, or %s", l.FlagPrefix, l.Variable())
 	}
+	if e.Login.TLS && !slices.ContainsFunc([]string{l.CACert, l.Cert, l.Key}, isPipe) {
+		e.loadTLS = e.Login.tlsConfig
+	}
 	if e.TLSConfig, err = e.Login.tlsConfig(); err == nil && addr == "" {
 		err = e.findLocal(file)
 	}
@@ -56,6 +60,12 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 		return e, cli.Usage(err)
 	}
 	return e, nil
+}
+
+// isPipe reports whether a second read of the file could wait, or get other data.
+func isPipe(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.Mode().IsRegular()
 }
 
 // tlsConfig returns nil if no flag asks for TLS.
