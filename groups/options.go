@@ -134,6 +134,9 @@ func (x *Set) countRules(r *policy.GroupRules, n int32) {
 		return
 	}
 	x.ruled += n
+	if r.Retry {
+		x.retrying += n
+	}
 	if r.WatchesConsumers() {
 		x.watching += n
 	}

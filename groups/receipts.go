@@ -74,6 +74,27 @@ func (g *Group) DeliveredMS(id stream.ID) (ms int64, ok bool) {
 	return seg.sinceOf(p), p.kind() == held && seg.owner(p) != 0
 }
 
+// sampledReceipts bounds the work of OldestReceiptMS.
+const sampledReceipts = 1000
+
+// OldestReceiptMS returns when the oldest running delivery with a receipt began, 0 if there is
+// none. It looks only at the lowest ids: a delivery that hangs is soon among them, because the
+// entries before it get finished.
+func (g *Group) OldestReceiptMS() (ms int64) {
+	if g.ext.numReceipts() == 0 {
+		return 0
+	}
+	left := sampledReceipts
+	btrees.Of(g.ext.receipts).Scan(func(item receiptItem) bool {
+		if ms == 0 || item.AtMS < ms {
+			ms = item.AtMS
+		}
+		left--
+		return left > 0
+	})
+	return ms
+}
+
 // SetReceipt gives a receipt to the entry id, which a consumer owns.
 func (g *Group) SetReceipt(id stream.ID, r Receipt) {
 	g.mustOwn()

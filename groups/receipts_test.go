@@ -25,3 +25,18 @@ func TestReceiptsInAnImage(t *testing.T) {
 		t.Error("a receipt without a delivery is accepted")
 	}
 }
+
+func TestOldestReceiptIsAmongTheLowestIDs(t *testing.T) {
+	g := New().Create([]byte("g"), stream.MaxID, -1)
+	c := g.AddConsumer([]byte("c"), 1)
+	for i := range int64(sampledReceipts + 1) {
+		id := stream.ID{MS: uint64(i + 1)}
+		g.Put(id, c, 9000, 1)
+		g.SetReceipt(id, Receipt{7 + sampledReceipts - i, 1})
+	}
+	before := g.OldestReceiptMS()
+	g.Ack(stream.ID{MS: 1})
+	if after := g.OldestReceiptMS(); before != 8 || after != 7 {
+		t.Errorf("got %d and then %d, want 8 and 7", before, after)
+	}
+}

@@ -40,6 +40,8 @@ type Set struct {
 	askedFrom int64
 	noted     bool
 
+	retrying int32 // groups with RETRY
+
 	leftovers leftovers
 
 	freed    bool  // see TakeFreed
@@ -298,6 +300,7 @@ func (x *Set) share() *Set {
 	c.tallied, c.passes, c.verifies, c.leftovers = x.tallied, x.passes, x.verifies, x.leftovers
 	c.keeping = x.keeping
 	c.tried = x.tried
+	c.retrying = x.retrying
 	if x.filtering != nil {
 		c.filtering = btrees.Copy(x.filtering)
 	}

@@ -191,3 +191,22 @@ func TestDumpNeedsMemory(t *testing.T) {
 	d.refuses("XIMPORT DUMP s", "OOM a DUMP of this stream needs 1 MiB")
 	d.do("XRANGE s - +")
 }
+
+func TestJobsOnDiskAreTrimmedUnread(t *testing.T) {
+	fs := crashfs.New()
+	d := onDisk(t, fs, tiny)
+	d.fill("s", 1, 100)
+	d.do("XGROUP CREATE s g 30 RETRY yes")
+	d.until("the jobs are on disk", func() bool { return d.number("XCFGGET s", "bytes-disk") > 90<<14 })
+	if info := d.do("XADD s MINID 20 101 f v", "XADD s MINID 31 102 f v", "INFO checks"); strings.Contains(info, "trimmed") {
+		t.Errorf("read entries count:\n%s", info)
+	}
+	d.do("XADD s MAXLEN 60 103 f v", "XCFGSET s MAXLEN 20", "XADD s 104 f v")
+	if n := d.number("INFO checks", "trimmed_unread_entries:"); n != 54 {
+		t.Errorf("%d jobs are counted, want 54", n)
+	}
+	d.stop()
+	if info := onDisk(t, fs, tiny).do("INFO checks"); strings.Contains(info, "trimmed") {
+		t.Errorf("a start counts them again:\n%s", info)
+	}
+}

@@ -24,4 +24,7 @@ type Report struct {
 
 	DeletedEarly   int64 `json:"deleted_early,omitempty"`    // entries that it deleted before KEEP was over
 	DeletedEarlyMS int64 `json:"deleted_early_ms,omitempty"` // Unix time of the last such deletion
+
+	TrimmedUnread   int64 `json:"trimmed_unread,omitempty"`    // jobs that a limit removed before they were read
+	TrimmedUnreadMS int64 `json:"trimmed_unread_ms,omitempty"` // Unix time of the last such removal
 }

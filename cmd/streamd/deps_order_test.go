@@ -148,7 +148,7 @@ cluster/group < cluster/grouptest
 NONE < cluster/nettest
 resp < tests/history
 resp < tests/packaging/internal/box
-server, tests/packaging/internal/box < tests/packaging
+queue, server, tests/packaging/internal/box < tests/packaging
 tests/history < tests/torture
 bench, queue < tests/internal/fleet
 server/executor < tests/executortest

@@ -41,18 +41,19 @@ type serverStatus struct {
 
 	Troubled *queues.Troubled `json:"troubled_queues,omitempty"` // nil: none that the user may see
 
-	DeletedEarly *earlyStatus `json:"deleted_early,omitempty"` // nil: none lately, or the server does not tell
+	DeletedEarly  *deletions `json:"deleted_early,omitempty"`  // nil: none lately, or the server does not tell
+	TrimmedUnread *deletions `json:"trimmed_unread,omitempty"` // nil: as for DeletedEarly
 }
 
-// earlyStatus describes the finished entries that were deleted before KEEP was over.
-type earlyStatus struct {
+// deletions describes entries that were deleted before their time.
+type deletions struct {
 	Entries    int64 `json:"entries"`     // of all nodes, each since its start
 	SecondsAgo int64 `json:"seconds_ago"` // of the last deletion
 }
 
-func (e *earlyStatus) String() string {
-	return fmt.Sprintf("%s deleted early since the start, the last %s ago",
-		cli.Count(e.Entries, "finished entry", "finished entries"), time.Duration(e.SecondsAgo)*time.Second)
+func (d *deletions) describe(one, many, fate string) string {
+	return fmt.Sprintf("%s %s since the start, the last %s ago",
+		cli.Count(d.Entries, one, many), fate, time.Duration(d.SecondsAgo)*time.Second)
 }
 
 type backupStatus struct {
@@ -127,7 +128,10 @@ func askStatus(c *connect.Conn) (s *serverStatus, err error) {
 		s.Backup = &backupStatus{State: info["backup_state"], Encrypted: encrypted == "1"}
 	}
 	if n := info.Int("deleted_early_entries"); n > 0 {
-		s.DeletedEarly = &earlyStatus{Entries: n, SecondsAgo: info.Int("deleted_early_seconds_ago")}
+		s.DeletedEarly = &deletions{Entries: n, SecondsAgo: info.Int("deleted_early_seconds_ago")}
+	}
+	if n := info.Int("trimmed_unread_entries"); n > 0 {
+		s.TrimmedUnread = &deletions{Entries: n, SecondsAgo: info.Int("trimmed_unread_seconds_ago")}
 	}
 	_, sharded := info["cluster_shard0"]
 	if f := importer.FollowingIn(info, sharded); f.Addr != "" && info["cluster_waiting_for"] == "" {
@@ -171,8 +175,12 @@ func (s *serverStatus) write(w io.Writer) error {
 		t.Row("queues", fmt.Sprintf("%d dead letters since the start", s.DeadLetters))
 	}
 	if s.DeletedEarly != nil {
-		t.Row("keep", s.DeletedEarly.String())
+		t.Row("keep", s.DeletedEarly.describe("finished entry", "finished entries", "deleted early"))
 		t.Row("", "room was short: `streamd queues` marks their streams with deleted-early")
+	}
+	if s.TrimmedUnread != nil {
+		t.Row("lost", s.TrimmedUnread.describe("job", "jobs", "trimmed unread"))
+		t.Row("", "a limit such as MAXLEN removed them: the server's log names the stream")
 	}
 	if s.Cluster != nil {
 		t.status()

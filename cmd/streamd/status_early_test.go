@@ -24,3 +24,20 @@ func TestStatusNamesEarlyDeletions(t *testing.T) {
 	s.send("CONFIG RESETSTAT")
 	s.awaitStatus("early", false)
 }
+
+func TestStatusNamesTrimmedJobs(t *testing.T) {
+	s := newDefinedServer(t, "XGROUP CREATE jobs g 0 MKSTREAM RETRY yes", "XADD jobs * f v", "XADD jobs * f v")
+	s.awaitStatus("trimmed", false)
+	s.send("XADD jobs MAXLEN 1 * f v")
+	for flag, want := range map[string]string{
+		"--json=false": `lost +2 jobs trimmed unread since the start, the last \w+ ago\n.*MAXLEN`,
+		"--json":       `"trimmed_unread": {\s*"entries": 2,\s*"seconds_ago": \d+\s*}`,
+	} {
+		code, out, stderr := streamd("status", "--check", flag, "--addr", s.Addr)
+		if code != 0 || !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("%s: exit code %d\n%s%s", flag, code, out, stderr)
+		}
+	}
+	s.send("CONFIG RESETSTAT")
+	s.awaitStatus("trimmed", false)
+}

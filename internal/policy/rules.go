@@ -85,6 +85,7 @@ type GroupRules struct {
 	KeyPath        field.Path // KeyField, parsed
 	Flow           Flow
 	Paused         bool
+	Retry          bool           // RETRY is yes, so the entries are jobs
 	BuriesExpired  bool           // EXPIRED is DLQ
 	Filter         *filter.Filter // Flow.Filter, parsed
 }
@@ -216,6 +217,7 @@ func (r resolver) groupRules() *GroupRules {
 	if rules.DeadLetters == "" && rules.ConsumerTTLMS == 0 && rules.KeyField == "" && !rules.Flow.On() && !rules.Paused {
 		return nil
 	}
+	rules.Retry = r.resolve(Retry).Text == yes
 	rules.Filter = r.resolve(Filter).filter()
 	for wait := range strings.SplitSeq(r.resolve(Backoff).Text, ",") {
 		ms, _ := parseDuration(wait)

@@ -151,6 +151,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A consumer of group {{ $labels.group }} of {{ $labels.stream }} has held an entry for {{ $value | humanizeDuration }}"
+      - alert: StreamdJobRunsLong
+        expr: streamd_group_longest_running_seconds{job!=""} > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "A job of group {{ $labels.group }} of {{ $labels.stream }} has run for {{ $value | humanizeDuration }}: its handler may hang"
+      - alert: StreamdDeliveriesFail
+        expr: streamd_streams_failing_groups{job!=""} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 90 % of the deliveries fail in {{ $value }} groups on {{ $labels.instance }}: streamd queues shows their retries"
       - alert: StreamdKeyStuck
         expr: >-
           time() - streamd_group_oldest_unread_timestamp_seconds{job!=""} > 3600
@@ -166,20 +177,29 @@ groups:
         annotations:
           summary: "{{ if $labels.group }}Group {{ $labels.group }} of {{ $labels.stream }}{{ else }}A group on {{ $labels.instance }}{{ end }} has been paused for an hour"
       - alert: StreamdScheduleMissed
-        expr: increase(streamd_stream_missed_runs_total{job!=""}[10m]) > 0
+        expr: >-
+          increase(streamd_stream_missed_runs_total{job!=""}[10m]) > 0
+          or on (job, instance) increase(streamd_missed_runs_total{job!=""}[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A schedule of {{ $labels.stream }} has left out runs"
+          summary: "A schedule {{ if $labels.stream }}of {{ $labels.stream }}{{ else }}on {{ $labels.instance }}{{ end }} has left out runs"
       - alert: StreamdResultsLost
-        expr: increase(streamd_stream_lost_results_total{job!=""}[10m]) > 0
+        expr: >-
+          increase(streamd_stream_lost_results_total{job!=""}[10m]) > 0
+          or on (job, instance) increase(streamd_lost_results_total{job!=""}[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Results of a total of {{ $labels.stream }} are lost"
+          summary: "Results of a total {{ if $labels.stream }}of {{ $labels.stream }}{{ else }}on {{ $labels.instance }}{{ end }} are lost"
       - alert: StreamdDeletedEarly
         expr: increase(streamd_entries_deleted_early_total{job!=""}[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has deleted finished entries before KEEP was over: streamd queues names the streams"
+      - alert: StreamdTrimmedUnread
+        expr: increase(streamd_entries_trimmed_unread_total{job!=""}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A limit such as MAXLEN has removed unread jobs on {{ $labels.instance }}: its log names the stream"
       - alert: StreamdDeadLetters
         expr: increase(streamd_dead_letters_total{job!=""}[10m]) > 0
         labels: {severity: warning}

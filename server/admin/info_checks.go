@@ -23,6 +23,10 @@ func infoChecks(r *infoReport) {
 		r.number("deleted_early_entries", entries)
 		r.number("deleted_early_seconds_ago", int64(age.Seconds()))
 	}
+	if entries, age := health.TrimmedUnread(r.node); entries > 0 {
+		r.number("trimmed_unread_entries", entries)
+		r.number("trimmed_unread_seconds_ago", int64(age.Seconds()))
+	}
 }
 
 func findingPrefix(i int) string { return "finding" + strconv.Itoa(i) + "_" }

@@ -128,6 +128,7 @@ type Executor struct {
 	disk        diskReads
 	execRoom    execRoom
 	pressure    backPressure
+	trimLog     trimLog
 	shedding    shedding
 	timed       timedWork
 	expiry      expiry

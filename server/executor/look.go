@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/resp"
+	"github.com/streamd/streamd/server/acl"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
@@ -98,6 +99,15 @@ func (c *Client) SumStreams(ctx context.Context, into *streams.Overview) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// SeesAllStreams reports whether the client's user may inspect a stream of any name.
+func (c *Client) SeesAllStreams() bool {
+	ex, s := c.conn.ex, c.conn.s
+	ex.Lock()
+	defer ex.Unlock()
+	spec, err := ex.table.Find([][]byte{[]byte("XINFO"), []byte("STREAM"), nil})
+	return s.Rights == nil || err == nil && s.Rights.ReadsAll(&acl.Need{Command: spec.ID})
 }
 
 // lookStep continues a walk, and reports whether there is more.

@@ -77,6 +77,7 @@ func (ex *Executor) makeParts() {
 		disk:  diskShedding{node: node, payment: &ex.space.Payment, timed: &ex.timed},
 		early: earlyDeletions{node: node, logger: o.Logger},
 	}
+	ex.trimLog = trimLog{node: node, logger: o.Logger}
 	ex.sieves = sieves{host: h, meter: &ex.meter, tasks: &ex.tasks, parked: &ex.parked, disk: &ex.disk, sooner: o.Sooner}
 	ex.slots = slotRules{
 		host:       h,

@@ -154,6 +154,7 @@ func (ex *Executor) periodic(second bool) {
 	ex.spill.Review()
 	ex.space.SaveEarly()
 	ex.shedding.review(ex.saver.Running() != nil)
+	ex.trimLog.tick(ex.uptime)
 	ex.expiry.expireSome()
 	if second {
 		ex.closeIdle()

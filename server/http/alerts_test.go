@@ -57,6 +57,14 @@ func alarms() map[string]alarm {
 		}},
 		"StreamdEntryStuck": {doing("XADD jobs 1-1 a 1", "XGROUP CREATE jobs g 0", "XREADGROUP GROUP g c STREAMS jobs >"),
 			doing("XCLAIM jobs g c 0 1-1 IDLE 7200000")},
+		"StreamdJobRunsLong": {
+			doing("XADD jobs * a 1", "XGROUP CREATE jobs g 0", "XREADGROUP GROUP g c WITHRECEIPTS STREAMS jobs >"),
+			func(r *rig) { r.ahead.Add(int64(2 * time.Hour)) },
+		},
+		"StreamdDeliveriesFail": {doing("XGROUP CREATE jobs g 0 MKSTREAM RETRY yes"),
+			func(r *rig) { r.settle(20, "XNACK jobs g FATAL IDS 1") }},
+		"StreamdTrimmedUnread": {doing("XGROUP CREATE jobs g 0 MKSTREAM RETRY yes", "XADD jobs MAXLEN 1 * a 1"),
+			doing("XADD jobs MAXLEN 1 * a 1")},
 		"StreamdKeyStuck": {
 			doing("XADD jobs 1500000000000-1 a 1", "XGROUP CREATE jobs g 0 KEYORDER yes",
 				"XREADGROUP GROUP g c STREAMS jobs >"),

@@ -238,6 +238,13 @@ func nodeMetrics() []metric[*view] {
 		{"streamd_entries_deleted_early_total", counter,
 			"Finished entries that were deleted before KEEP was over, because room was short.",
 			nil, one(func(v *view) int64 { return v.Stats.DeletedEarly })},
+		{"streamd_entries_trimmed_unread_total", counter,
+			"Entries that a limit of XADD or of their stream removed before a group with RETRY read them.",
+			nil, one(func(v *view) int64 { return v.Stats.Losses.TrimmedUnread })},
+		{"streamd_missed_runs_total", counter, "Runs of schedules that were left out, in all streams.",
+			nil, one(func(v *view) int64 { return v.Stats.Losses.MissedRuns })},
+		{"streamd_lost_results_total", counter, "Results of totals that were lost, in all streams.",
+			nil, one(func(v *view) int64 { return v.Stats.Losses.LostResults })},
 
 		{"streamd_commands_total", counter, "Commands that were carried out.", []string{"command"}, func(v *view, out *values) {
 			v.eachCommand(func(name string, c *session.CommandStats) { out.set(float64(c.Calls), name) })

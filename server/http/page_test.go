@@ -19,6 +19,14 @@ const intro = `# Metrics
 
 Names that end in '_total' are counters since the start or 'CONFIG RESETSTAT'. The others are
 gauges, unless they are marked as histograms. The usual 'go_…' and 'process_…' metrics exist too.
+
+**Short-lived streams make many series.** 'metrics-streams' limits one scrape, but each scrape may
+show other streams, and Prometheus keeps dozens of series for each. With a stream for each request
+or session, set 'metrics-streams 0', or drop those streams in the job of Prometheus. The totals
+still include them:
+
+    metric_relabel_configs:
+      - {source_labels: [stream], regex: "reply:.*", action: drop}
 `
 
 // rows writes a section. A prefix in shared has labels that the section names once for its metrics.

@@ -8,7 +8,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/streamd/streamd/aof"
 	"github.com/streamd/streamd/aof/crashfs"
@@ -28,7 +30,9 @@ type rig struct {
 	log  bytes.Buffer
 	disk *crashfs.FS
 
-	scrapes []string // results of figures so far
+	scrapes []string     // results of figures so far
+	ahead   atomic.Int64 // nanoseconds by which the clock of the server is ahead
+	settled int          // jobs that settle has added
 }
 
 func newRig(t testing.TB, pairs ...string) *rig {
@@ -41,6 +45,7 @@ func newRig(t testing.TB, pairs ...string) *rig {
 	t.Cleanup(func() { _ = journal.Close() })
 	r.ex = executortest.New(executor.Options{
 		Node: r.node, Log: log, Journal: journal, Logger: logger,
+		Clock: func() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) },
 	})
 	syncs := func() aof.TimingStats { return aof.TimingStats{Count: 3} }
 	var err error

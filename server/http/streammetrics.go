@@ -22,7 +22,9 @@ const maxGroups = 100
 type streamSummary struct {
 	machine.StreamTotals
 	shown         []shownStream
-	maxHistograms int // maximum number of histograms of one metric
+	maxHistograms int   // maximum number of histograms of one metric
+	failing       int64 // groups in which nearly all recent deliveries have failed
+	partial       bool  // the user may not read every stream
 }
 
 // shownStream is a stream with metrics of its own.
@@ -37,6 +39,8 @@ func (s *Server) readStreams(ctx context.Context, client *executor.Client, limit
 	overview := &streams.Overview{Most: limit}
 	_ = client.SumStreams(ctx, overview) // fails only if the client is gone
 	all := &streamSummary{StreamTotals: overview.Totals(), maxHistograms: limit * histogramsPerStream}
+	all.failing = overview.Failing
+	all.partial = !client.SeesAllStreams()
 	for _, p := range overview.Behind() {
 		if f, ok := client.StreamFigures(p.DB, p.Key, maxGroups); ok {
 			hideDeadLetters(client, f.Groups)
@@ -153,6 +157,9 @@ func streamMetrics() []metric[*streamSummary] {
 				return all.Streams - int64(len(all.shown))
 			}),
 		},
+		{"streamd_streams_partial", gauge,
+			"1 if the user of the scrape lacks `+xinfo` or `%R~*`. Even the totals then leave out the streams that it may not read.",
+			nil, func(all *streamSummary, out *values) { out.flag(all.partial) }},
 		{"streamd_streams_entries", gauge, "Entries of all streams.", nil, total(func(all *streamSummary) int64 { return all.Entries })},
 		{
 			"streamd_streams_delayed_entries",
@@ -183,6 +190,8 @@ func streamMetrics() []metric[*streamSummary] {
 			nil, total(func(all *streamSummary) int64 { return all.Stalled })},
 		{"streamd_streams_late_groups", gauge, "Groups with the trouble late or no-consumers.",
 			nil, total(func(all *streamSummary) int64 { return all.Late })},
+		{"streamd_streams_failing_groups", gauge, "Groups in which over 90 % of at least 20 recent deliveries have failed.",
+			nil, total(func(all *streamSummary) int64 { return all.failing })},
 		{"streamd_streams_paused_groups", gauge, "Groups with PAUSED yes.",
 			nil, total(func(all *streamSummary) int64 { return all.Paused })},
 		{"streamd_streams_without_group", gauge,
@@ -322,6 +331,11 @@ func streamMetrics() []metric[*streamSummary] {
 			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) {
 				return float64(g.Pending - g.Retries - g.Nacked), true
 			})},
+		{"streamd_group_longest_running_seconds", gauge,
+			"Age of the oldest running delivery that has a receipt. Heartbeats do not reset it. 0 if there is none.",
+			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.RunningMS) / 1000, true })},
+		{"streamd_group_failing", gauge, "1 if over 90 % of at least 20 recent deliveries have failed. None for other groups.",
+			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return 1, g.Failing })},
 		{"streamd_group_trouble", gauge, "1 for each trouble of XQUEUES that a group has. None for other troubles.",
 			[]string{"db", "stream", "group", "trouble"}, readTroubles},
 		{
@@ -363,7 +377,7 @@ func streamMetrics() []metric[*streamSummary] {
 		{
 			"streamd_group_oldest_delivery_timestamp_seconds",
 			gauge,
-			"When a consumer was given the entry that it has held the longest. None if nobody has any.",
+			"When a consumer was given the entry that it has held the longest. A heartbeat resets it. None if nobody has any.",
 			ofGroup,
 			eachGroup(func(g *streams.GroupFigures) (float64, bool) {
 				return float64(g.OldestMS) / 1000, g.OldestMS > 0

@@ -31,6 +31,8 @@ type Stats struct {
 	SlowCount, SlowMS, SlowMaxMS             int64
 	PeakMemory                               int64 // bytes; not reset
 
+	Losses Losses
+
 	settings *settings.Settings
 
 	perCommand []CommandStats
@@ -39,6 +41,17 @@ type Stats struct {
 
 	ops, in, out rate
 	lastTickMS   int64
+}
+
+// Losses counts the work that was lost in streams while this node led them.
+type Losses struct {
+	MissedRuns  int64 // runs that schedules have left out
+	LostResults int64 // results of totals that no stream took
+
+	TrimmedUnread   int64  // entries that a limit removed before a group with RETRY read them
+	TrimmedUnreadMS int64  // Unix time of the last such removal
+	Unlogged        int64  // the part of TrimmedUnread that the log has yet to report
+	UnloggedKey     string // the stream of the first unlogged entry
 }
 
 // CommandStats are the counters of one command.
@@ -141,6 +154,7 @@ func (s *Stats) Expired(n int64) { s.ExpiredKeys += n }
 func (s *Stats) copyEffects(other *Stats) {
 	s.ExpiredKeys, s.ExpiredFields, s.SweptKeys, s.SweptFields = other.ExpiredKeys, other.ExpiredFields, other.SweptKeys, other.SweptFields
 	s.DeliveryTimeouts, s.DeadLetters, s.MessagesDropped = other.DeliveryTimeouts, other.DeadLetters, other.MessagesDropped
+	s.Losses = other.Losses
 }
 
 // Memory notes a sample of the bytes in use.

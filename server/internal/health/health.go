@@ -8,8 +8,6 @@
 package health
 
 import (
-	"time"
-
 	"github.com/streamd/streamd/cluster/facts"
 	"github.com/streamd/streamd/server/session"
 )
@@ -73,36 +71,14 @@ func Report(n *session.Node) facts.Report {
 	r := facts.Report{Settings: sharedValues(n), Machine: n.Settings.ClusterMachine()}
 	r.DeletedEarly = n.Stats.DeletedEarly
 	r.DeletedEarlyMS = n.Stats.DeletedEarlyMS
+	r.TrimmedUnread = n.Stats.Losses.TrimmedUnread
+	r.TrimmedUnreadMS = n.Stats.Losses.TrimmedUnreadMS
 	for _, c := range checks {
 		if c.server != nil {
 			c.server(s, c.into(&r.Findings))
 		}
 	}
 	return r
-}
-
-// earlyDeletionShown is how long an early deletion counts as recent.
-const earlyDeletionShown = 24 * time.Hour
-
-// DeletedEarly returns how many entries the nodes have deleted before KEEP was over, each since its
-// start, and the age of the last deletion. It returns zeros unless that is recent. This is no
-// finding, because a healthy queue may delete early for years.
-func DeletedEarly(n *session.Node) (entries int64, age time.Duration) {
-	entries = n.Stats.DeletedEarly
-	lastMS := n.Stats.DeletedEarlyMS
-	if t := n.Topology.Load(); t != nil {
-		for i := range t.Nodes {
-			if i != t.Self { // a silent node counts with its last report
-				entries += t.Nodes[i].Report.DeletedEarly
-				lastMS = max(lastMS, t.Nodes[i].Report.DeletedEarlyMS)
-			}
-		}
-	}
-	age = time.Duration(max(n.Host.NowMS()-lastMS, 0)) * time.Millisecond
-	if age >= earlyDeletionShown {
-		return 0, 0
-	}
-	return entries, age
 }
 
 // Findings checks a server, and the whole cluster if it has one.

@@ -80,7 +80,7 @@ func applyXAckAdd(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	acknowledge := func() {
 		at.Kind, at.AtMS = machine.XAck, op.ClockMS()
 		l := lifeIn(m, at, key, o, changeGroup(m, o, group))
-		l.timings().settling(l.g, id, at.AtMS)
+		l.timings().settling(l.g, id, machine.DeliveryAck, at.AtMS)
 		l.acknowledge(id)
 		at.Kind, at.AtMS = machine.XAdd, op.AtMS
 	}

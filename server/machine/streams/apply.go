@@ -260,7 +260,10 @@ func trimStream(m *machine.Machine, at *machine.Op, o *machine.Object, op *machi
 		t.ByBlock, t.NextPending = t.Limit == 0 && at.UseLevel5(), o.Groups.NextPending
 		t.Unasked = func(first, last stream.ID) bool { return releaseBundle(m, o, first, last, acked) }
 	}
-	return trimEntries(m, o, t)
+	if at.Kind == machine.XTrim {
+		return trimEntries(m, o, t)
+	}
+	return trimCountingUnread(m, at, o, t)
 }
 
 // references returns how trimming by XADD or XTRIM treats entries that groups refer to. An option

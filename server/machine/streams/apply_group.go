@@ -214,7 +214,7 @@ func applyXAck(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resul
 	l := lifeIn(m, op, op.Key, o, o.Groups.Get(op.Group))
 	acked, timings := int64(0), l.timings()
 	for _, id := range op.IDs {
-		timings.settling(l.g, id, op.AtMS)
+		timings.settling(l.g, id, machine.DeliveryAck, op.AtMS)
 		if l.acknowledge(id) {
 			acked++
 		}
@@ -259,7 +259,7 @@ func applyXAckDel(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Re
 	l, acked, deleted := lifeIn(m, op, op.Key, o, g), false, false
 	timings := l.timings()
 	for _, id := range op.IDs {
-		timings.settling(g, id, op.AtMS)
+		timings.settling(g, id, machine.DeliveryAck, op.AtMS)
 		if l.traces() {
 			l.noteAck(id)
 		}
@@ -313,7 +313,7 @@ func applyXNack(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.Resu
 		if p.ID = id; !ok {
 			o.Stream.FreeName(id)
 		}
-		timings.settling(g, id, op.AtMS)
+		timings.settling(g, id, op.N[machine.NackMode], op.AtMS)
 		l.nack(p, failure)
 		nacked++
 	}

@@ -10,6 +10,7 @@
 //	query*.go      the queries, and trace.go and queues*.go for XTRACE and XQUEUES
 //	overview.go    totals of all streams, for metrics; figures.go: the figures of one
 //	rates.go       XRATES; timings.go: how long entries wait and are worked on
+//	outcomes.go    groups whose deliveries fail; lostwork.go: the losses that the node counts
 //	policies.go    options and policies, and the rules that follow from them
 //	due.go         the timed work that a stream does without a command
 //	retry.go       the life of an entry in a group with VISIBILITY; stuck.go, redrive*.go: dead letters

@@ -38,6 +38,8 @@ type GroupFigures struct {
 	// keep a key of the group waiting. It is 0 otherwise, and in a paused group.
 	WaitingMS int64
 	Timings   *Timings
+	RunningMS int64 // age of the oldest delivery with a receipt; 0: there is none
+	Failing   bool  // nearly all recent deliveries have failed
 
 	Unread     int64               // as in XQUEUES
 	Ready      int64               // entries that wait for a worker, see readyIn
@@ -92,6 +94,10 @@ func Measure(m *machine.Machine, db int, key string, maxGroups int, nowMS int64)
 		group := measureGroup(m, db, o, g)
 		group.Timings = lookAtTimings(m, db, []byte(key), g.Name())
 		group.OldestMS, _ = g.OldestHeld()
+		group.Failing = group.Timings.outcomes.failing(nowMS)
+		if ms := g.OldestReceiptMS(); ms != 0 {
+			group.RunningMS = max(nowMS-ms, 0)
+		}
 		if r := g.Rules(); r != nil && !r.Paused && (r.Flow.Order || r.Flow.KeyPending > 0) {
 			oldest := maxID(g.LastID(), s.FirstID())
 			machine.ReadIfLoaded.Read(s, func() { oldest, _ = g.OldestUnread(s) })

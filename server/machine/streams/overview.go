@@ -11,7 +11,8 @@ import (
 
 // Overview adds up the streams of databases, and finds those whose groups are furthest behind.
 type Overview struct {
-	Most int // how many streams Behind returns at most
+	Most    int   // how many streams Behind returns at most
+	Failing int64 // result: the groups in which nearly all recent deliveries have failed
 
 	ranking machine.Ranking
 	m       *machine.Machine // machine of the step under way
@@ -30,6 +31,9 @@ type Place struct {
 func (v *Overview) Step(m *machine.Machine, db int, cursor uint64, steps int, nowMS int64) (next uint64) {
 	m.AsOf(nowMS)
 	v.m, v.db = m, db
+	if cursor == 0 {
+		v.Failing += countFailing(m, db)
+	}
 	// Without a time, the lookups of a governed walk would unpack streams for good.
 	q := machine.Question{Order: "lag", Pattern: "*", Governed: nowMS != 0}
 	return v.ranking.Step(m, db, q, v, cursor, steps)

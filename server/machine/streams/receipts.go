@@ -109,6 +109,7 @@ func applyXDelivery(m *machine.Machine, op *machine.Op, w *resp.Writer) machine.
 		}
 		if timings != nil && mode != machine.DeliveryExtend {
 			timings.Working.add(op.AtMS - r.AtMS)
+			timings.outcomes.add(mode, 1)
 		}
 		switch {
 		case mode == machine.DeliveryAck:

@@ -98,7 +98,7 @@ func youngFrom(o *machine.Object, nowMS int64) stream.ID {
 func keepWithin(m *machine.Machine, op *machine.Op, o *machine.Object, limit int64) (n int64) {
 	young := youngFrom(o, op.ClockMS())
 	for n < limit && o.Stream.Bundled() && o.Rules.TrimMode != policy.Acked {
-		n += dropBundles(m, o, young, limit-n)
+		n += dropBundles(m, op, o, young, limit-n)
 		b, _, _ := o.Stream.BundleAt(0)
 		// Stop at the end of this bundle: the next one may be dropped without being read.
 		maxCount := max(min(limit-n, b.Entries), 0)
@@ -109,7 +109,7 @@ func keepWithin(m *machine.Machine, op *machine.Op, o *machine.Object, limit int
 		}
 	}
 	if o.Stream.Bundled() {
-		n += dropBundles(m, o, young, limit-n)
+		n += dropBundles(m, op, o, young, limit-n)
 	}
 	return n + trimToLimits(m, op, o, young, limit-n)
 }
@@ -147,7 +147,7 @@ func trimOldest(m *machine.Machine, op *machine.Op, o *machine.Object, n int64) 
 	if o.Rules.TrimMode == policy.DelRef {
 		t.Removed = o.Groups.Drop
 	}
-	trimEntries(m, o, t)
+	trimCountingUnread(m, op, o, t)
 	count := o.Stream.Counters()
 	count.Trimmed += n
 	count.Lost += lost

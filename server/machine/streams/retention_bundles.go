@@ -12,7 +12,7 @@ const bundleAsEntries = 4
 // dropBundles is the part of keepWithin that removes whole bundles without reading them. It stops
 // at a bundle that has to be read, because only some of its entries may be removed or count as
 // lost.
-func dropBundles(m *machine.Machine, o *machine.Object, young stream.ID, limit int64) (n int64) {
+func dropBundles(m *machine.Machine, op *machine.Op, o *machine.Object, young stream.ID, limit int64) (n int64) {
 	s, mode := o.Stream, o.Rules.TrimMode
 	for ; n < limit; n += bundleAsEntries + int64(o.Groups.Len()) {
 		b, _, ok := s.BundleAt(0)
@@ -28,7 +28,7 @@ func dropBundles(m *machine.Machine, o *machine.Object, young stream.ID, limit i
 		case use.SomeUnread || use.Pending || b.Letters:
 			return n
 		}
-		s.Counters().Trimmed += trimEntries(m, o, stream.Trim{MaxLen: s.Len() - b.Entries})
+		s.Counters().Trimmed += trimCountingUnread(m, op, o, stream.Trim{MaxLen: s.Len() - b.Entries})
 	}
 	return n
 }

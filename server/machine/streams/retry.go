@@ -152,6 +152,12 @@ func (l *lifeOf) timeouts(limit int64) (n int64) {
 		find.used = false // a dead letter may have left the stream, so search again
 		return true
 	})
+	if n == 0 {
+		return 0
+	}
+	if t := l.timings(); t != nil {
+		t.outcomes.add(machine.NackFail, n)
+	}
 	return n
 }
 

@@ -89,6 +89,9 @@ func (p *planner) run(x *stream.Schedule, e *stream.DelayedEntry) (steps int64) 
 	if missed > 0 || x.NoOverlap && unfinished(o, x.LastID) || lacksRoom(o, e.Fields, stream.ID{}) != "" {
 		x.Missed += max(missed, 1)
 		o.Stream.Counters().Missed += max(missed, 1)
+		if observer := lossObserver(m, op); observer != nil {
+			observer.MissedRuns(max(missed, 1))
+		}
 		m.Event(op.DB, 't', "xschedule-missed", op.Key)
 		m.Changed(op.DB, op.Key, machine.Dirty)
 	} else if arrive(m, op, o, e) {

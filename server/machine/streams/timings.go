@@ -15,7 +15,7 @@ import (
 
 const (
 	maxTimedUnasked = 1000   // once this many groups are timed, only a query adds another
-	maxTimed        = 10_000 // each takes about 400 bytes and its names
+	maxTimed        = 10_000 // each takes about 550 bytes and its names
 	maxTimedName    = 1024   // bytes of the key and the group's name together
 	timedForMS      = 3_600_000
 )
@@ -59,6 +59,8 @@ type Timings struct {
 	Waiting Durations // from the time in an entry's id to its first delivery
 	Working Durations // from a delivery until it is acknowledged or given back
 
+	outcomes outcomes
+
 	name   queueName
 	keptMS int64 // time of the last query, or of the last use if the group has options
 }
@@ -70,17 +72,18 @@ func (t *Timings) delivered(id stream.ID, nowMS int64) {
 	}
 }
 
-// settling records the duration of the delivery of the entry id, which is about to end. t may be
-// nil.
-func (t *Timings) settling(g *groups.Group, id stream.ID, nowMS int64) {
+// settling records the duration of the delivery of the entry id, which is about to end with this
+// value of machine.NackMode. t may be nil.
+func (t *Timings) settling(g *groups.Group, id stream.ID, mode, nowMS int64) {
 	if t != nil {
-		t.worked(g, id, nowMS)
+		t.worked(g, id, mode, nowMS)
 	}
 }
 
-func (t *Timings) worked(g *groups.Group, id stream.ID, nowMS int64) {
+func (t *Timings) worked(g *groups.Group, id stream.ID, mode, nowMS int64) {
 	if sinceMS, held := g.DeliveredMS(id); held {
 		t.Working.add(nowMS - sinceMS)
+		t.outcomes.add(mode, 1)
 	}
 }
 
@@ -135,6 +138,7 @@ func (l *lifeOf) timings() *Timings {
 	if l.rules != nil {
 		t.keptMS = l.op.AtMS
 	}
+	t.outcomes.advance(l.op.ClockMS())
 	if l.m.MayAbort() {
 		was := *t
 		l.m.OnRollback(func() { *t = was })

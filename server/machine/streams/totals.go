@@ -164,6 +164,9 @@ func closeWindows(m *machine.Machine, op *machine.Op, o *machine.Object, nowMS, 
 				why = "'" + t.To + "' is not a stream that can take them"
 			}
 			o.Stream.Counters().LostResults++
+			if observer := lossObserver(m, op); observer != nil {
+				observer.LostResult()
+			}
 			m.Event(op.DB, 't', "xtotal-lost", op.Key)
 			trouble(m, op.Key, "results of the total '"+t.Name+"' are lost: "+why)
 		})

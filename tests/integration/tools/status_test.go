@@ -15,13 +15,15 @@ func TestEveryNodeNamesEarlyDeletions(t *testing.T) {
 	c := kit.StartStandaloneTrio(t, kit.Binary)
 	leader := c.Leader()
 	leader.Client().RunLines("XGROUP CREATE q g 0 MKSTREAM", "XCFGSET q KEEP 1d MAXLEN 1 OVERFLOW REJECT",
-		"XADD q * f v", "XREADGROUP GROUP g c NOACK STREAMS q >", "XADD q * f v")
+		"XADD q * f v", "XREADGROUP GROUP g c NOACK STREAMS q >", "XADD q * f v",
+		"XGROUP CREATE jobs g 0 MKSTREAM RETRY yes", "XADD jobs MAXLEN 0 * f v")
 	c.LeadElsewhere(leader)
 	for _, p := range c.Nodes {
 		for _, addr := range []string{p.Addr, p.StandaloneAddr()} {
 			kit.Until(t, "status names the deletion at "+addr, func() bool {
 				code, out := kit.RunStreamd(t, "status", "--check", "--addr", addr)
-				return code == 0 && strings.Contains(out, " 1 finished entry deleted early")
+				return code == 0 && strings.Contains(out, " 1 finished entry deleted early") &&
+					strings.Contains(out, " 1 job trimmed unread")
 			})
 			kit.WantRun(t, 0, "deleted-early", "queues", "--addr", addr)
 		}
