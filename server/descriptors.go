@@ -92,6 +92,7 @@ func (s *Server) fitClients() error {
 	if _, _, err := st.Set(pairs); err != nil {
 		return err
 	}
+	s.lowered = pairs
 	s.logger.Warn("maxclients was lowered to fit the open file limit: raise the limit with ulimit -n, "+
 		"or LimitNOFILE in the systemd unit",
 		"maxclients", st.MaxClients(), "wanted", wanted, "limit", limit, "needed", wanted+forwards(st)+own)

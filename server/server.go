@@ -49,6 +49,9 @@ type Server struct {
 	certs       *certs.Store // nil without tls-port
 	forgetCerts func()       // ends that its files are watched
 
+	lowered       []settings.Pair // by fitClients
+	stopComparing func()          // ends watchNextStart; may be nil
+
 	serving  atomic.Bool // the loops run
 	stop     chan struct{}
 	stopOnce sync.Once
@@ -79,6 +82,9 @@ type Options struct {
 	Beside func() (end func())
 	// ConsolePort is the port of 127.0.0.1 that stands in for http-port if that is not set; 0: none.
 	ConsolePort int
+	// ReadSettings reads the settings as the next start would. If it is set, INFO checks reports
+	// files that a start would refuse, and their differences from the running server.
+	ReadSettings func() (*settings.Settings, error)
 }
 
 // background runs f beside the loops.
@@ -134,6 +140,9 @@ func OpenContext(ctx context.Context, st *settings.Settings, logger *slog.Logger
 	}
 	s.serveBackups()
 	s.servePurges(o)
+	if o.ReadSettings != nil {
+		s.watchNextStart(o.ReadSettings)
+	}
 	if s.member == nil {
 		s.continuous.start(nil)
 	}
@@ -283,6 +292,9 @@ func (s *Server) Close() error {
 		}
 		if s.forgetCerts != nil {
 			s.forgetCerts()
+		}
+		if s.stopComparing != nil {
+			s.stopComparing()
 		}
 		s.saveAtStop()
 		s.continuous.close()

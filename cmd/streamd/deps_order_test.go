@@ -91,6 +91,8 @@ server/internal/rdbsync < server/executor
 server/admin, server/follow, server/internal/handback, server/holdfile, server/internal/saving < server/executor
 server/internal/spill < server/executor, server/internal/purge
 server/internal/purge < server
+server/admin < server/internal/nextstart
+server/internal/nextstart < server
 server/executor < server/console, server/loop
 server/console < server/http
 server/machine, cluster < server/backup

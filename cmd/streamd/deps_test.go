@@ -35,7 +35,7 @@ var doors = map[string][]string{
 	"github.com/KimMachineGun":          {"cmd/streamd"},
 	"github.com/prometheus":             {"server/http"},
 	"github.com/hashicorp":              {"cluster", "cluster/store", "cluster/peer", "cluster/group", "tests/simulation"}, // raft, and what its API asks for: go-hclog, go-metrics
-	"golang.org/x/sys":                  {"pages", "bench", "internal/slowlink", "aof", "aof/crashfs", "server/admin", "server/script", "server/loop", "server", "cmd/streamd", "cmd/streamd/internal/progress", "cmd/streamd/internal/sysmon", "tests/integration", "tests/torture", "tests/packaging/internal/box"},
+	"golang.org/x/sys":                  {"pages", "bench", "internal/slowlink", "aof", "aof/crashfs", "server/admin", "server/internal/nextstart", "server/script", "server/loop", "server", "cmd/streamd", "cmd/streamd/internal/progress", "cmd/streamd/internal/sysmon", "tests/integration", "tests/torture", "tests/packaging/internal/box"},
 }
 
 // layers lists the top-level folders from the bottom up, so that no two import each other.

@@ -35,6 +35,13 @@ func (t *clusterTable) findings(list []facts.Finding) {
 	}
 }
 
+func (t *clusterTable) notices(list []facts.Finding) {
+	for _, n := range list {
+		t.Row(n.Check, n.String())
+		t.Row("", "what to do: "+n.Advice)
+	}
+}
+
 func survivalText(s *admin.ClusterStatusSurvives) string {
 	text := fmt.Sprintf("the loss of any %d nodes", s.Nodes)
 	switch s.Nodes {

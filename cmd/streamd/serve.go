@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -50,6 +51,12 @@ func serve(cmd *cobra.Command, args []string) error {
 	defer endLimit()
 	defer tuneCollector()()
 	options := server.Options{MemoryLimit: limit, ConsolePort: consolePort, NodeSynced: sysmon.New().Synced}
+	if !slices.Contains(args, "-") {
+		options.ReadSettings = func() (*settings.Settings, error) {
+			next, _, err := load(cmd, args)
+			return next, err
+		}
+	}
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	opening, stop := context.WithCancel(context.Background())

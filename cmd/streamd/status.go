@@ -37,6 +37,7 @@ type serverStatus struct {
 	Source            *importer.Following  `json:"source,omitempty"` // the Redis that is followed
 	Cluster           *admin.ClusterStatus `json:"cluster,omitempty"`
 	Findings          []facts.Finding      `json:"findings,omitzero"` // nil: the server has no checks
+	Notices           []facts.Finding      `json:"notices,omitempty"` // these do not fail --check
 	Backup            *backupStatus        `json:"backup,omitempty"`  // nil: there is no continuous backup
 
 	Troubled *queues.Troubled `json:"troubled_queues,omitempty"` // nil: none that the user may see
@@ -121,6 +122,7 @@ func askStatus(c *connect.Conn) (s *serverStatus, err error) {
 	s.CommandsPerSecond = info.Int("instantaneous_ops_per_sec")
 	s.MemoryBytes, s.MemoryMaxBytes, s.LogBytes = info.Int("used_memory"), info.Int("maxmemory"), info.Int("aof_current_size")
 	s.DeadLetters, s.Findings = info.Int("dead_letters"), admin.FindingsIn(info)
+	s.Notices = admin.NoticesIn(info)
 	if err := connect.NotStreamd(c.Addr, info); err != nil {
 		return s, err
 	}
@@ -182,6 +184,7 @@ func (s *serverStatus) write(w io.Writer) error {
 		t.Row("lost", s.TrimmedUnread.describe("job", "jobs", "trimmed unread"))
 		t.Row("", "a limit such as MAXLEN removed them: the server's log names the stream")
 	}
+	t.notices(s.Notices)
 	if s.Cluster != nil {
 		t.status()
 	} else {

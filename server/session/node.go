@@ -39,6 +39,8 @@ type Node struct {
 
 	// Environment is nil for an executor without a server.
 	Environment func() Environment
+	// NextStart is zero unless the server watches its files.
+	NextStart NextStart
 
 	// UsersUnread tells that this node may have a cluster whose users it has not read yet: nobody can log in, nor administer it.
 	UsersUnread bool

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -55,7 +56,8 @@ func ConfiguredUsers(commands acl.Vocabulary, st *settings.Settings) (UserSet, e
 			u, err = u.With(st.AllChannels(), line.Rules...)
 		}
 		if err != nil {
-			wrong = append(wrong, fmt.Errorf("%s: user %s: %s%s", line.Where, line.Name, ruleNumber(line.Rules, err), withoutSecrets(err)))
+			err = fmt.Errorf("%s: user %s: %s%s", line.Where, line.Name, ruleNumber(line.Rules, err), withoutSecrets(err))
+			wrong = append(wrong, &textfile.PlaceError{Place: line.Where, Err: err})
 			continue
 		}
 		all[line.Name] = u
@@ -252,6 +254,7 @@ func readUserFile(commands acl.Vocabulary, path string, allChannels bool, all Us
 		return openError(path, err)
 	}
 	seen, wrong, text := map[string]bool{}, 0, ""
+	firstWrong := 0
 	for i, line := range strings.Split(file, "\n") {
 		line = strings.Trim(line, " \t\r")
 		if line == "" || line[0] == '#' {
@@ -273,6 +276,7 @@ func readUserFile(commands acl.Vocabulary, path string, allChannels bool, all Us
 			continue
 		}
 		wrong++
+		firstWrong = cmp.Or(firstWrong, i+1)
 		if wrong <= maxWrongLines {
 			text += problem + ". "
 		}
@@ -284,7 +288,7 @@ func readUserFile(commands acl.Vocabulary, path string, allChannels bool, all Us
 		return fmt.Errorf("%s names more than %d users", path, MaxUsers)
 	}
 	if wrong > 0 {
-		return userFileError(text)
+		return &textfile.PlaceError{Place: fmt.Sprintf("%s:%d", path, firstWrong), Err: userFileError(text)}
 	}
 	return nil
 }

@@ -151,6 +151,7 @@ func (s *Settings) names() []string {
 // none.
 func (l *loader) include(pattern string) error {
 	pattern = join(l.base, pattern)
+	l.s.origin.Paths = append(l.s.origin.Paths, pattern)
 	if !strings.ContainsAny(pattern, "*?[") {
 		return l.file(pattern)
 	}

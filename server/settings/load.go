@@ -38,7 +38,9 @@ func Read(from Sources) (s *Settings, warnings []string, err error) {
 	}
 	l.saves = false
 	l.source++
+	beforeFile := l.order
 	if from.File != "" {
+		l.s.origin.Paths = append(l.s.origin.Paths, from.File)
 		l.s.file = from.File
 		if err := l.file(from.File); err != nil {
 			return nil, nil, fmt.Errorf("read configuration: %w", err)
@@ -52,12 +54,14 @@ func Read(from Sources) (s *Settings, warnings []string, err error) {
 		l.text("standard input", data)
 	}
 	l.keys = false
+	afterFile := l.order
 	l.environ(from.Environ)
 	l.keys = false
 	l.source++
 	for _, p := range from.Flags {
 		l.pair("flag --", p)
 	}
+	l.noteOrigin(beforeFile, afterFile)
 	l.restoredSettings(l.s.Dir())
 	l.restoredUsers()
 	l.finish()
@@ -111,6 +115,7 @@ type loader struct {
 	source   int    // counts the places that settings come from: defaults, files, flags
 
 	clientPorts map[int]bool // by row: a port for clients was given by its own name, see forNodesOnly
+	ambiguous   []bool       // by row: see looksLikeMonths
 	lastLines   []fileLine   // by row: the last line of any file that gave it
 
 	refused map[string]string // refusedNames
@@ -120,6 +125,7 @@ type loader struct {
 func newLoader() *loader {
 	s := New()
 	l := &loader{s: s, places: make([]place, len(s.rows)), clientPorts: make(map[int]bool), refused: refusedNames(), idles: make(map[string]bool)}
+	l.ambiguous = make([]bool, len(s.rows))
 	l.lastLines = make([]fileLine, len(s.rows))
 	for _, name := range idleNames() {
 		l.idles[name] = true
@@ -209,6 +215,7 @@ func (l *loader) give(where, name, value string, lasting bool) error {
 		return err
 	}
 	l.places[i] = place{l.order, where}
+	l.ambiguous[i] = r.Kind == Duration && looksLikeMonths(value)
 	if lasting && r.When == Once && s.values[i] != r.Default {
 		return errors.New("give this on the command line, once: a later start that finds no data would begin another cluster")
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/streamd/streamd/internal/textfile"
 )
 
 // problem is one error in a configuration.
@@ -29,7 +31,7 @@ func (l *loader) err() error {
 	slices.SortStableFunc(l.problems, func(a, b problem) int { return cmp.Compare(a.order, b.order) })
 	var list problemList
 	for _, p := range l.problems {
-		list = append(list, fmt.Errorf("%s: %w", p.where, p.err))
+		list = append(list, &textfile.PlaceError{Place: p.where, Err: fmt.Errorf("%s: %w", p.where, p.err)})
 	}
 	return list
 }

@@ -18,6 +18,7 @@ type Settings struct {
 	set    []bool         // by row: given by file, environment, flag or CONFIG SET
 	file   string         // the configuration file; "" none
 	users  []UserLine
+	origin Origin
 
 	storing sync.Mutex // guards values against BackedUp and ClusterLeaderZone
 

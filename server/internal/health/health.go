@@ -48,6 +48,7 @@ var checks = []check{
 	{name: "source", server: checkSource},
 	{name: "certificates", server: checkCertificates},
 	{name: "password", server: checkPassword},
+	{name: "restart", server: checkRestart},
 	{name: "schedules", server: checkSchedules},
 }
 
@@ -69,6 +70,7 @@ func (c check) into(list *[]facts.Finding) report {
 func Report(n *session.Node) facts.Report {
 	s := newServer(n)
 	r := facts.Report{Settings: sharedValues(n), Machine: n.Settings.ClusterMachine()}
+	r.Notices = n.NextStart.Notices
 	r.DeletedEarly = n.Stats.DeletedEarly
 	r.DeletedEarlyMS = n.Stats.DeletedEarlyMS
 	r.TrimmedUnread = n.Stats.Losses.TrimmedUnread
