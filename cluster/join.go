@@ -138,7 +138,8 @@ func (n *Node) discover() error {
 		case len(seeds) > 0:
 			h.say("the other nodes: none of " + strings.Join(seeds, ", ") + " belongs to a cluster yet")
 		default:
-			h.say("an invitation: the data directory is empty, and nothing was said of how to begin (bootstrap, join or peers)")
+			h.say("an invitation: the data directory is empty. If the cluster exists, mount this node's disk, " +
+				"or start it with --join and another node's cluster-port. --bootstrap would begin a new, empty cluster")
 		}
 		select {
 		case at := <-n.invited:

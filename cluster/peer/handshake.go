@@ -120,6 +120,11 @@ type welcome struct {
 // ErrHandshake is wrapped by what ends a connection before its first frame.
 var ErrHandshake = errors.New("handshake")
 
+const portHint = "Nodes meet at cluster-port, by default the port for clients + 10000"
+
+var errNoNode = fmt.Errorf("%w: the other side does not speak the protocol of nodes, or one of the two uses TLS. %s",
+	ErrHandshake, portHint)
+
 func (h *hello) encode() []byte {
 	return encodeGreeting(helloMagic, uint8(h.class), h.cluster, h.from, h.to)
 }
@@ -149,7 +154,7 @@ func readGreeting(r io.Reader, magic string) (what uint8, names [3]string, err e
 		return 0, names, fmt.Errorf("%w: %w", ErrHandshake, err)
 	}
 	if string(head[:4]) != magic {
-		return 0, names, fmt.Errorf("%w: the other side does not speak the protocol of nodes, or one of the two uses TLS", ErrHandshake)
+		return 0, names, errNoNode
 	}
 	size := int(binary.LittleEndian.Uint16(head[6:]))
 	if size < 4 || size > maxGreetingBytes {

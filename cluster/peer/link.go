@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -201,6 +202,11 @@ func (n *Net) dial(ctx context.Context, k linkKey, fallback string) (net.Conn, w
 	secured, w, err := n.introduce(ctx, conn, h)
 	if !stop() && err == nil {
 		err = ctx.Err()
+	}
+	if errors.As(err, new(tls.RecordHeaderError)) {
+		err = errNoNode
+	} else if err != nil && k.guest && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = fmt.Errorf("%w: %w. %s", ErrHandshake, ErrTimeout, portHint) // a client port awaits a whole line
 	}
 	if err != nil {
 		_ = conn.Close()

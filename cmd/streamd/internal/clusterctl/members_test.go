@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/streamd/streamd/server/admin"
+	"github.com/streamd/streamd/server/session"
 )
 
 var (
@@ -32,6 +33,14 @@ func TestAmbiguousNodes(t *testing.T) {
 		if _, err := findNode(s, word); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", word, err)
 		}
+	}
+}
+
+func TestNodeByUUID(t *testing.T) {
+	const uuid = "fe8838b9-0000-4000-8000-000000000000"
+	s := &admin.ClusterStatus{Nodes: []admin.ClusterStatusNode{{ID: idOfA}, {ID: session.ClusterID(uuid)}}}
+	if n, err := findNode(s, uuid); err != nil || n != &s.Nodes[1] {
+		t.Errorf("found %v, %v", n, err)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/admin"
+	"github.com/streamd/streamd/server/session"
 )
 
 // Status asks what the node knows of its cluster.
@@ -71,7 +72,7 @@ func findNode(s *admin.ClusterStatus, word string) (*admin.ClusterStatusNode, er
 		n := &s.Nodes[i]
 		names = append(names, Label(n))
 		switch {
-		case n.ID == word:
+		case n.ID == word, n.ID == session.ClusterID(word): // messages between nodes have the UUID
 			return n, nil
 		case n.Name == word && word != "":
 			named = append(named, n)
