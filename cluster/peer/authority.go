@@ -25,6 +25,8 @@ import (
 type Authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
+
+	renews bool // see BeginRenewal
 }
 
 // The files of an authority and of a node in a directory.
@@ -128,7 +130,7 @@ func (a *Authority) Save(dir string) error {
 	if err != nil {
 		return err
 	}
-	return writePair(dir, authorityCertFile, a.CertPEM(), authorityKeyFile, key)
+	return a.writePair(dir, authorityCertFile, a.CertPEM(), authorityKeyFile, key)
 }
 
 // LoadAuthority reads what Save wrote.
@@ -156,13 +158,24 @@ func LoadAuthority(dir string) (*Authority, error) {
 	return a, nil
 }
 
+// BeginRenewal lets the methods that save certificates replace files. It fails if the authority
+// expires soon, because new certificates would end with it.
+func (a *Authority) BeginRenewal(now time.Time) error {
+	if a.cert.NotAfter.Sub(now) <= ExpiryWarning {
+		return fmt.Errorf("it is valid only until %s: change to a new authority (docs/reference/cluster.md)",
+			a.cert.NotAfter.Format(time.DateOnly))
+	}
+	a.renews = true
+	return nil
+}
+
 // SaveNode issues a certificate for a node as Issue does, and writes <name>.crt and <name>.key to a directory. It replaces nothing.
 func (a *Authority) SaveNode(dir, name, cluster, node string, now time.Time) error {
 	cert, key, err := a.Issue(cluster, node, now)
 	if err != nil {
 		return err
 	}
-	return writePair(dir, name+nodeCertSuffix, cert, name+nodeKeySuffix, key)
+	return a.writePair(dir, name+nodeCertSuffix, cert, name+nodeKeySuffix, key)
 }
 
 func readPEM(file, kind string) ([]byte, error) {
@@ -178,18 +191,22 @@ func readPEM(file, kind string) ([]byte, error) {
 }
 
 // writePair writes two files that nobody else may read. The key comes first: a certificate without its key is of no use.
-func writePair(dir, certFile string, cert []byte, keyFile string, key []byte) error {
+func (a *Authority) writePair(dir, certFile string, cert []byte, keyFile string, key []byte) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if err := writeNew(filepath.Join(dir, keyFile), key); err != nil {
+	if err := a.write(filepath.Join(dir, keyFile), key); err != nil {
 		return err
 	}
-	return writeNew(filepath.Join(dir, certFile), cert)
+	return a.write(filepath.Join(dir, certFile), cert)
 }
 
-func writeNew(file string, b []byte) error {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+func (a *Authority) write(file string, b []byte) error {
+	existing := os.O_EXCL
+	if a.renews {
+		existing = os.O_TRUNC // keeps the owner and the mode, so the server can still read the file
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|existing, 0o600)
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,7 @@
 //
 //	Net.Serve, Net.watch          accept connections; enforce timeouts
 //	Net.lookAtFiles               with TLS: checks that the certificate's files can still be read
+//	Net.watchTrust                with TLS: checks that new connections would still be trusted
 //	outConn.read, Net.accepted    one for each connection: read answers; read requests
 //	Transport.answer              one for each group: syncs (followersync.go), sends Raft's answers
 //	Transport.tellCommitted       one for a follower that must be told the commit index

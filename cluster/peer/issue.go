@@ -48,5 +48,5 @@ func (a *Authority) save(dir, name string, t *x509.Certificate) error {
 	if err != nil {
 		return err
 	}
-	return writePair(dir, name+nodeCertSuffix, cert, name+nodeKeySuffix, key)
+	return a.writePair(dir, name+nodeCertSuffix, cert, name+nodeKeySuffix, key)
 }

@@ -160,6 +160,7 @@ func NewNet(o Options) (*Net, error) {
 	n.running.Go(n.watch)
 	if o.TLS != nil {
 		n.running.Go(func() { n.lookAtFiles(o.TLS) })
+		n.running.Go(func() { n.watchTrust(o.TLS) })
 	}
 	return n, nil
 }

@@ -49,6 +49,8 @@ type TLS struct {
 	mu      sync.Mutex // guards current: handshakes run on many goroutines
 	current *credentials
 	expiry  atomic.Int64 // of current, in Unix seconds
+
+	untrusted atomic.Value // []string, see Untrusted
 }
 
 // credentials are the content of the three files at one time. They do not change.

@@ -20,7 +20,7 @@ func certsCommand() *cobra.Command {
 		Use:   "certs [NODE...]",
 		Short: "Make certificates for nodes, for the port with TLS and for clients, and an authority that signs them",
 		Long: `certs makes an authority and certificates of it, in files of a directory. Run again with other names it adds some, with the authority
-and for the cluster that are there. It replaces nothing.
+and for the cluster that are there. It replaces nothing without --renew.
 
 For each NODE it makes one by which the nodes of a cluster know each other; the names are those of --cluster-name. With --server it makes one
 that servers show to clients (tls-port), with --client one for each client, whose name may be the user that it logs in as
@@ -30,12 +30,18 @@ The authority is meant for tests and small installations: whoever has ca.key can
 node's certificate has the URI streamd://CLUSTER/NODE among its alternative names.`,
 		Example: `  streamd cluster certs --server localhost,127.0.0.1 --client alice
   streamd cluster certs a b c
+  streamd cluster certs --renew a
   streamd cluster certs --dir /etc/streamd/certs --cluster orders --server 10.0.0.1,10.0.0.2,10.0.0.3 n1 n2 n3`,
 		RunE: func(cmd *cobra.Command, nodes []string) error {
 			if want.Nodes = nodes; len(nodes)+len(want.Hosts)+len(want.Clients) == 0 {
 				return cli.Usagef("name nodes, or give --server or --client")
 			}
 			if err := want.Make(dir, name, time.Now()); err != nil {
+				return err
+			}
+			if want.Renew {
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "Renewed in %s. Copy each .crt with its .key "+
+					"over the old files; servers need no restart.\n", dir)
 				return err
 			}
 			printCertUsage(&want, cmd.OutOrStdout(), dir)
@@ -46,6 +52,7 @@ node's certificate has the URI streamd://CLUSTER/NODE among its alternative name
 	cmd.Flags().StringVar(&name, "cluster", "", "name of the cluster (default: that of the certificates in --dir, or "+clusterctl.DefaultCertCluster+")")
 	cmd.Flags().StringSliceVar(&want.Hosts, "server", nil, "make "+clusterctl.ServerCert+".crt, for servers that clients with TLS find by these names and addresses: `HOST,...`")
 	cmd.Flags().StringSliceVar(&want.Clients, "client", nil, "make a certificate for each of these clients: `USER,...`")
+	cmd.Flags().BoolVar(&want.Renew, "renew", false, "replace the named certificates and their keys, with the authority in --dir")
 	return cmd
 }
 

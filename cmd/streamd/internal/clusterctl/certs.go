@@ -21,6 +21,7 @@ type Certs struct {
 	Nodes   []string // names by which the nodes of a cluster know each other
 	Hosts   []string // where clients with TLS find servers: one certificate for all of them
 	Clients []string // users
+	Renew   bool     // replace their files, and never make an authority
 }
 
 const (
@@ -67,8 +68,8 @@ func (c *Certs) check(dir, name string) error {
 	}
 	for _, one := range append(names, taken[1:]...) {
 		for _, file := range []string{one + ".crt", one + ".key"} {
-			if _, err := os.Lstat(filepath.Join(dir, file)); !errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("%s exists already, and is not replaced", filepath.Join(dir, file))
+			if _, err := os.Lstat(filepath.Join(dir, file)); !c.Renew && !errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("%s exists already, and is not replaced without --renew", filepath.Join(dir, file))
 			}
 		}
 	}
@@ -76,9 +77,14 @@ func (c *Certs) check(dir, name string) error {
 }
 
 // openAuthority loads the authority of a directory, or makes one if both its files are missing.
-func openAuthority(dir, name string, now time.Time) (*peer.Authority, error) {
+func (c *Certs) openAuthority(dir, name string, now time.Time) (*peer.Authority, error) {
 	authority, err := peer.LoadAuthority(dir)
-	if !errors.Is(err, fs.ErrNotExist) {
+	switch {
+	case c.Renew && err != nil:
+		return nil, fmt.Errorf("%w: --renew needs the --dir in which the certificates were made", err)
+	case c.Renew:
+		return authority, authority.BeginRenewal(now)
+	case !errors.Is(err, fs.ErrNotExist):
 		return authority, err
 	}
 	for _, file := range []string{AuthorityCert, AuthorityKey} {
@@ -97,7 +103,7 @@ func (c *Certs) Make(dir, name string, now time.Time) error {
 	if err := c.check(dir, name); err != nil {
 		return err
 	}
-	authority, err := openAuthority(dir, cmp.Or(name, DefaultCertCluster), now)
+	authority, err := c.openAuthority(dir, cmp.Or(name, DefaultCertCluster), now)
 	if err != nil {
 		return fmt.Errorf("authority in %s: %w", dir, err)
 	}
