@@ -78,6 +78,8 @@ type Log struct {
 	fs     FS
 	lock   io.Closer
 	shared bool // the log is that of a Shared
+	// checksPaths is set for a single server's log on a file system that can tell files apart.
+	checksPaths bool
 
 	taken   atomic.Uint64 // index of the last frame appended, owed ones included
 	written atomic.Uint64 // index of the last frame handed to the kernel
@@ -398,6 +400,9 @@ func (l *Log) usable() error {
 func (l *Log) fail(cause error) error {
 	if l.failed == nil {
 		l.failed = fmt.Errorf("%w: %w", ErrFailed, cause)
+		if l.checksPaths && l.firstMissing(l.neededFiles(), l.last().file) != "" {
+			l.failed = DisplacedError{cause}
+		}
 		l.trouble.Store(true)
 		l.opts.Logger.Error("log failed", "err", cause)
 	}

@@ -48,6 +48,8 @@ func open(o Options, p *replay, shared bool) (*Log, Report, error) {
 	if c, ok := l.fs.(copyOnWriteFS); ok && !shared {
 		l.reserve.wanted = c.CopiesOnWrite(o.Dir)
 	}
+	_, own := l.fs.(*osFS)
+	l.checksPaths = own && !shared && !l.replaced(l.last().name, l.last().file)
 	l.prepareSpare()
 	return l, report, nil
 }

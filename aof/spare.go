@@ -77,7 +77,7 @@ func (l *Log) rotate() error {
 		name: segmentName(first), first: first, file: l.spare.file, seed: l.spare.seed,
 		chain: l.chain, tail: segmentHeaderSize, size: l.spare.size, cold: l.spare.cold,
 	}
-	if err := l.fs.Rename(l.path(l.spare.name), l.path(next.name)); isTemporary(err) {
+	if err := l.nameSegment(l.spare.name, next.name); isTemporary(err) {
 		return nil // there is no room for the name; the next frame tries again
 	} else if err != nil {
 		return l.fail(fmt.Errorf("begin segment %s: %w", next.name, err))

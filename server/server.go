@@ -44,6 +44,7 @@ type Server struct {
 	continuous continuousBackup
 	clock      *clusterclock.Clock // nil outside of clusters
 	directory  purge.Directory
+	dirWatch   dirWatch
 
 	consolePort int          // see Options
 	certs       *certs.Store // nil without tls-port
@@ -145,6 +146,7 @@ func OpenContext(ctx context.Context, st *settings.Settings, logger *slog.Logger
 	}
 	if s.member == nil {
 		s.continuous.start(nil)
+		s.dirWatch.start(s.log, logger)
 	}
 	return s, nil
 }
@@ -296,6 +298,7 @@ func (s *Server) Close() error {
 		if s.stopComparing != nil {
 			s.stopComparing()
 		}
+		s.dirWatch.close()
 		s.saveAtStop()
 		s.continuous.close()
 		if s.member != nil {
@@ -340,10 +343,11 @@ func (s *Server) sooner() {
 }
 
 // onLogError ends the process under `always`: what was promised cannot be kept any more. Otherwise writes are refused.
+// A server that has lost its directory stays too, because it may have the last copy of the data.
 func (s *Server) onLogError(err error) {
 	s.logger.Error("the log failed", "err", err)
 	s.onDurable(0) // replies that wait for the log wait in vain: they become INDOUBT
-	if s.settings.AppendFsync() == settings.FsyncAlways {
+	if s.settings.AppendFsync() == settings.FsyncAlways && !errors.As(err, new(aof.DisplacedError)) {
 		s.fail(fmt.Errorf("the log failed under appendfsync always; stopping so that nothing is promised that cannot be kept: %w", err))
 	}
 }

@@ -35,6 +35,7 @@ var checks = []check{
 	{name: "settings", cluster: checkSettings},
 	{name: "sizes", cluster: checkSizes},
 	{name: "releases", cluster: checkReleases},
+	{name: "directory", server: checkDirectory},
 	{name: "ready", server: checkReady},
 	{name: "standalone", server: checkStandalone},
 	{name: "forwarding", server: checkForwarding},

@@ -134,6 +134,8 @@ func TestFindings(t *testing.T) {
 		{"", "", func(r *rig) { r.source = &session.Following{ID: "a", Trouble: "broke", LostMS: 1000} }},
 		{"", "", func(r *rig) { r.source = &session.Following{State: "sync", LostMS: 60_000} }},
 		{"certificates", "expires at 2027-01-21", func(r *rig) { r.env.PeerCertExpiry = now.AddDate(0, 0, 20) }},
+		{"certificates", "certificate of a, b", func(r *rig) { r.env.UntrustedNodes = "a, b" }},
+		{"directory", "1.log", func(r *rig) { r.env.MissingFile = "1.log" }},
 		{"certificates", "clients expired", func(r *rig) { r.env.ClientCertExpiry = now.Add(-time.Hour) }},
 	} {
 		list := Findings(nodeWith(t, c.change))

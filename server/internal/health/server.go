@@ -170,9 +170,15 @@ func checkCertificates(s *server, found report) {
 		found(fmt.Sprintf("the certificate for %s %s at %s", whom, verb, at.UTC().Format(time.RFC3339)), advice)
 	}
 	expires(s.env.ClientCertExpiry, "clients",
-		"replace tls-cert-file and tls-key-file; `streamd cluster certs --server HOST` makes new ones")
+		"replace tls-cert-file and tls-key-file; `streamd cluster certs --renew --server HOST` makes new ones")
 	expires(s.env.PeerCertExpiry, "other nodes, or its authority,",
-		"replace the cluster-tls files before any restart; `streamd cluster certs NODE` makes new ones")
+		"replace the cluster-tls files before any restart; `streamd cluster certs --renew NODE` makes new ones")
+	if names := s.env.UntrustedNodes; names != "" {
+		found("it would refuse the certificate of "+names+": another authority or cluster",
+			"restart no node. Where the cluster-tls files have changed, put the former ones back, or those of "+
+				"`streamd cluster certs --renew --dir DIR NODE`, where DIR has the cluster's ca.key. "+
+				"To change the authority, put both into cluster-tls-ca-file on all nodes")
+	}
 }
 
 func checkSchedules(s *server, found report) {

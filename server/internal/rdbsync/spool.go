@@ -33,7 +33,12 @@ func (s *spool) add(b []byte) (err error) {
 	if s.file == nil {
 		// Startup deletes files with this name, in case the process ends before the file is
 		// unlinked.
-		if s.file, err = os.CreateTemp(s.dir, "received-*.tmp"); err != nil {
+		s.file, err = os.CreateTemp(s.dir, "received-*.tmp")
+		if err != nil { // this transfer may rescue the data of a lost directory
+			s.dir = os.TempDir()
+			s.file, _ = os.CreateTemp(s.dir, "received-*.tmp")
+		}
+		if s.file == nil {
 			return err
 		}
 		_ = os.Remove(s.file.Name())

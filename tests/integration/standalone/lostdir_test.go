@@ -1,0 +1,89 @@
+package standalone
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/streamd/streamd/tests/integration/internal/kit"
+	"github.com/streamd/streamd/tests/suite"
+)
+
+// startFilled starts a server whose small keys are too many for the buffer of an RDB transfer.
+func startFilled(t *testing.T) *kit.Process {
+	p := kit.StartStreamd(t, kit.Binary, "--appendfsync", "always")
+	var sets [][]string
+	for i := range 700 {
+		sets = append(sets, kit.Words("SET", strconv.Itoa(i), strings.Repeat("v", 2000)))
+	}
+	p.Client().Pipeline(sets...)
+	p.Client().RunLines("XADD jobs 1 a b", "XGROUP CREATE jobs g 0 RETRY yes")
+	// Without a prepared segment the log would go on in its last one.
+	kit.Until(t, "a segment is prepared", func() bool {
+		spares, _ := filepath.Glob(filepath.Join(p.GivenDir(), "spare-*"))
+		return spares != nil
+	})
+	return p
+}
+
+// failLog asks for snapshots until one has to begin a segment.
+func failLog(t *testing.T, p *kit.Process) {
+	c := p.Client()
+	kit.Until(t, "writes are refused", func() bool {
+		c.Do("SAVE")
+		return strings.Contains(c.Do("SET", "k", "v").String(), "MISCONF")
+	})
+	p.InLog(`msg="the log failed"`)
+	c.WantText("before any restart", "SET k v")
+	c.Want(":1", "XLEN", "jobs")
+}
+
+// TestLostDirectory follows the advice of the finding.
+func TestLostDirectory(t *testing.T) {
+	suite.Long(t, "the server looks at its directory once a second")
+	cli := kit.Tool(t, "redis-cli")
+	t.Parallel()
+	for name, script := range map[string]string{
+		"emptied":  `rm -r "$0"/*`,
+		"removed":  `rm -r "$0"`,
+		"replaced": `mv "$0" "$0.old" && cp -R "$0.old" "$0"`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := startFilled(t)
+			dir, saved := p.GivenDir(), t.TempDir()
+			kit.RunTool(t, "", "sh", "-c", script, dir)
+			p.Eventually("do not restart", "INFO", "checks")
+			p.ToolSays(6, "redis-cli --rdb", "status", "--check")
+			failLog(t, p)
+			p.ToolSays(4, "redis-cli --rdb", "status")
+
+			keys := p.Client().Do("DBSIZE").String()
+			kit.RunTool(t, "", cli, "-s", p.Sock, "--rdb", filepath.Join(saved, "dump.rdb"))
+			p.Restart("--dir", saved)
+			p.Eventually(keys, "DBSIZE")
+			p.Eventually("1-0", "XREADGROUP", "GROUP", "g", "c", "STREAMS", "jobs", ">")
+		})
+	}
+}
+
+func TestDirectoryComesBack(t *testing.T) {
+	suite.Long(t, "the server looks at its directory once a second")
+	t.Parallel()
+	p := startFilled(t)
+	dir := p.GivenDir()
+	if err := errors.Join(os.Rename(dir, dir+".old"), os.Mkdir(dir, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	p.InLog("do not restart")
+	p.Client().Want("+OK", "SET", "meanwhile", "1")
+	if err := errors.Join(os.RemoveAll(dir), os.Rename(dir+".old", dir)); err != nil {
+		t.Fatal(err)
+	}
+	p.InLog("has its files again")
+	p.Restart()
+	p.Client().Want(":2", "EXISTS", "meanwhile", "jobs")
+}
