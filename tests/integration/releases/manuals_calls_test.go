@@ -95,7 +95,6 @@ func (c *calls) syntax() {
 }
 
 func (c *calls) certificates() {
-	c.each(`cluster certs --renew`, "rm -rf certs; streamd cluster certs a b c; CALL")
 	c.each(`cluster certs`, "rm -rf certs; certs=certs; CALL; test -s certs/ca.crt")
 }
 

@@ -73,7 +73,8 @@ func TestLostDirectory(t *testing.T) {
 func TestDirectoryComesBack(t *testing.T) {
 	suite.Long(t, "the server looks at its directory once a second")
 	t.Parallel()
-	p := startFilled(t)
+	p := kit.StartStreamd(t, kit.Binary)
+	p.Client().RunLines("XADD jobs 1 a b")
 	dir := p.GivenDir()
 	if err := errors.Join(os.Rename(dir, dir+".old"), os.Mkdir(dir, 0o700)); err != nil {
 		t.Fatal(err)
