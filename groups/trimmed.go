@@ -87,6 +87,9 @@ func (g *Group) minUnread(s *stream.Stream) (n int64) {
 		n = f.CountAbove(looked)
 		looked = higher(looked, f.Looked())
 	}
+	if g.Filters() { // the other entries may not match
+		return n
+	}
 	passed := g.ext.passed
 	passed = passed[sort.Search(len(passed), func(i int) bool { return looked.Less(passed[i]) }):]
 	return n + minAbove(s, looked) - s.NumExpiredAbove(looked) - int64(len(passed))

@@ -39,7 +39,7 @@ func (t *trimLog) tick(uptime time.Duration) {
 		return
 	}
 	t.logger.Warn("jobs were trimmed unread by a limit of XADD or of their stream; start workers, or lift the limit",
-		"entries", l.Unlogged, "key", t.node.Settings.ForLog(l.UnloggedKey))
+		"entries", l.Unlogged, "first_key", t.node.Settings.ForLog(l.UnloggedKey))
 	l.Unlogged = 0
 	l.UnloggedKey = ""
 	t.nextAt = uptime + time.Minute

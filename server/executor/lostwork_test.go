@@ -38,6 +38,7 @@ func TestJobsThatAreTrimmedUnread(t *testing.T) {
 		"read out of order": {"G RETRY yes KEYFIELD a KEYORDER yes\n" + five + "XADD s * a 2\nR\n" + capped, 4},
 
 		"a worker keeps up": {retry + strings.Repeat(capped+"R\n", 5), 0},
+		"not yet filtered":  {strings.Repeat(five, 1000) + "MULTI\nG RETRY yes FILTER .b\n" + capped + "EXEC", 0},
 		"no group":          {five + capped, 0},
 		"no RETRY":          {"G VISIBILITY 1m\n" + five + capped, 0},
 		"RETRY no more":     {retry + "XGROUP CFGSET s g RETRY no\n" + five + capped, 0},
@@ -62,7 +63,7 @@ func TestTrimmedJobsAreLoggedOnceAMinute(t *testing.T) {
 	r := newRig(t)
 	r.playLines("G RETRY yes\n" + strings.Repeat("XADD s MAXLEN 0 * a 1\ntick 1000\n", 10) + "tick 60000\ntick 60000")
 	log := r.logged.take()
-	if strings.Count(log, "trimmed unread") != 2 || !strings.Contains(log, "entries=9 key=s") {
+	if strings.Count(log, "trimmed unread") != 2 || !strings.Contains(log, "entries=9 first_key=s") {
 		t.Error(log)
 	}
 }
