@@ -40,7 +40,7 @@ node's certificate has the URI streamd://CLUSTER/NODE among its alternative name
 				return err
 			}
 			if want.Renew {
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "Renewed in %s. Copy each .crt with its .key "+
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "Renewed in %s. Copy ca.crt, and each .crt with its .key, "+
 					"over the old files; servers need no restart.\n", dir)
 				return err
 			}

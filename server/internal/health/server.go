@@ -176,7 +176,7 @@ func checkCertificates(s *server, found report) {
 	if names := s.env.UntrustedNodes; names != "" {
 		found("it would refuse the certificate of "+names+": another authority or cluster",
 			"restart no node. Where the cluster-tls files have changed, put the former ones back, or those of "+
-				"`streamd cluster certs --renew --dir DIR NODE`, where DIR has the cluster's ca.key. "+
+				"`streamd cluster certs --renew --dir DIR NODE`, where DIR has the cluster's ca.key and ca.crt. "+
 				"To change the authority, put both into cluster-tls-ca-file on all nodes")
 	}
 }
