@@ -21,7 +21,7 @@ type queue struct {
 	FinishedBytes    int64 // of the stream
 	SkippedBytes     int64 // of the stream
 	Trouble, Warning string
-	Troubles         string // all of them, with commas; "" from a node of 0.8.0
+	Troubles         string // all of them with commas, if there are several
 	DLQ              string // "" if the group has made no dead letters
 	Rates            *rates // nil: not known
 

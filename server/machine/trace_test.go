@@ -75,7 +75,7 @@ func TestTraceUntouched(t *testing.T) {
 // TestQueues has a queue in each state that XQUEUES counts.
 func TestQueues(t *testing.T) {
 	row := func(key, rest string) string { return `*28["key", "` + key + `", "group", ` + rest + `]` }
-	busy := `*30["key", "jobs", "group", "g", "unread", :1, "held", :1, "retry", :1, "delayed", :1, "dead-letters", :1, "consumers", :1, "oldest-ms", :0, "trouble", "dead-letters", "paused", "no", "dlq", "{jobs}:dead", "finished", :1, "finished-bytes", :9, "troubles", "dead-letters"]`
+	busy := row("jobs", `"g", "unread", :1, "held", :1, "retry", :1, "delayed", :1, "dead-letters", :1, "consumers", :1, "oldest-ms", :0, "trouble", "dead-letters", "paused", "no", "dlq", "{jobs}:dead", "finished", :1, "finished-bytes", :9`)
 	idle := row("idle", `"g", "unread", :0, "held", :0, "retry", :0, "delayed", :0, "dead-letters", :0, "consumers", :0, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", $-1, "finished", :0, "finished-bytes", :0`)
 	log := row("log", `$-1, "unread", :1, "held", :0, "retry", :0, "delayed", :0, "dead-letters", :0, "consumers", :0, "oldest-ms", :0, "trouble", "", "paused", "no", "dlq", $-1, "finished", :0, "finished-bytes", :0`)
 	d := newDialogue(t)

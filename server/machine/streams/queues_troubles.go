@@ -17,8 +17,8 @@ type readerObserver interface {
 // consumersAStep is how many consumers are looked at in a step of package budget.
 const consumersAStep = 16
 
-// listTroubles returns all troubles of q, the worst first, with commas between them. g is the group
-// of q or nil, and b is its backlog.
+// listTroubles returns all troubles of q, the worst first, with commas between them, or "" unless
+// there are several. g is the group of q or nil, and b is its backlog.
 func listTroubles(m *machine.Machine, db int, q *queueFigures, g *groups.Group, b groups.Backlog) string {
 	b.DeadLetters = q.dead
 	if g != nil && q.oldestMS >= lateMS && !attended(m, db, q, g) {
@@ -31,6 +31,9 @@ func listTroubles(m *machine.Machine, db int, q *queueFigures, g *groups.Group, 
 		if has[i] && name != "" {
 			names = append(names, name)
 		}
+	}
+	if len(names) < 2 {
+		return ""
 	}
 	return strings.Join(names, ",")
 }
