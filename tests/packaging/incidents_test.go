@@ -247,3 +247,22 @@ func TestAlertsForAStreamBehindManyBacklogs(t *testing.T) {
 	r.expect("ScheduleMissed jobs", "ResultsLost")
 	r.evaluate()
 }
+
+// A worker whose user is deleted leaves its consumer behind, as a killed one does.
+func TestTroubleOfADeadWorker(t *testing.T) {
+	r := startRecording(t)
+	r.do(1, "ACL SETUSER doomed on >secret ~* +@all")
+	doomed := redis.NewClient(&redis.Options{Network: "unix", Addr: r.client.Options().Addr, Username: "doomed", Password: "secret"})
+	defer func() { _ = doomed.Close() }()
+	r.do(2, "XADD jobs * n 1")
+	err := queue.New(doomed, "jobs").Work(t.Context(), "g", func(ctx context.Context, _ *queue.Message) error {
+		return r.client.ACLDelUser(ctx, "doomed").Err()
+	}, queue.Logger(slog.New(slog.DiscardHandler)))
+	r.minute.Add(6)
+	row := func() string { return fmt.Sprint(r.client.Do(t.Context(), "XQUEUES").Val()) }
+	if got := row(); err == nil || !strings.Contains(got, "consumers:1 ") || !strings.Contains(got, "troubles:no-consumers,late") {
+		t.Fatalf("the worker ended with %v, and the queue is %s", err, got)
+	}
+	r.work("jobs", func(context.Context) error { return nil })
+	until(t, "a new worker ends the trouble", func() bool { return !strings.Contains(row(), "no-consumers") })
+}
