@@ -114,6 +114,7 @@ func rotatePassword(s *kubeScene) {
 		s.run(firstSteps)
 		s.awaitNodes(3)
 		w.Await(s)
+		s.run(`in_pod 0 status --json | jq -e '.notices == null and all(.findings[]; .check != "restart")'`)
 		w.SetTarget(s.service("streamd"))
 		s.mentions(s.manual("resetpass"), "OK")
 		s.until(`for pod in streamd-{0..2}; do redis-cli -h $pod.streamd-nodes AUTH "$1" | grep WRONGPASS; done`, old)
