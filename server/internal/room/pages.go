@@ -15,8 +15,8 @@ func PageBytes(limit int64, regrows bool) int64 {
 }
 
 // KeptPageBytes takes the place of PageBytes, if it is more, while KEEP ends the growth of the data
-// at a size that lies `distance` bytes ahead. Short of that size, a drained queue would never take a
-// job again, so the data may grow to it if the process can live there at all.
+// at a size that lies `distance` bytes ahead. The data may grow to it if the process can live there
+// at all, so that holes cost no history.
 func KeptPageBytes(limit, distance int64) int64 {
 	if -distance > RecordPageBytes(limit) { // KEEP has not ended it
 		return 0

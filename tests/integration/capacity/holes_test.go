@@ -96,16 +96,19 @@ func TestEntriesLeaveAFragmentedMemory(t *testing.T) {
 	c.Want(":30000", "XLEN", "jobs")
 }
 
-// The history reaches the size at which KEEP gives way only with 94 % of the pages occupied.
-func TestDrainedQueueAmongHolesTakesJobs(t *testing.T) {
-	suite.VeryLong(t, "needs a cgroup")
+// keptQueueAmongHoles caches so many keys in 256 MiB, deletes three quarters, and creates a queue.
+func keptQueueAmongHoles(t *testing.T, cached int) *leaderClient {
 	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t)
-	keys := rand.New(rand.NewPCG(1, 1)).Perm(145_000)
+	keys := rand.New(rand.NewPCG(1, 1)).Perm(cached)
 	onCache(c, slices.Sorted(slices.Values(keys)), "SET", strings.Repeat("v", 1000))
 	onCache(c, keys[:len(keys)*3/4], "DEL")
 	c.RunLines("XGROUP CREATE jobs g 0 MKSTREAM", "XCFGSET jobs KEEP 1d")
+	return c
+}
+
+func addAndFinish(t *testing.T, c *leaderClient, jobs int) {
 	job := strings.Repeat("v", holesJobBytes)
-	for range 12_000 {
+	for range jobs {
 		var id string
 		kit.Until(t, "the queue takes a job", func() bool {
 			reply := c.Do("XADD", "jobs", "*", "f", job)
@@ -115,4 +118,26 @@ func TestDrainedQueueAmongHolesTakesJobs(t *testing.T) {
 		c.Do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "jobs", ">")
 		c.Want(":1", "XACK", "jobs", "g", id)
 	}
+}
+
+// Beside the smaller cache, the history reaches the stage crowded with 94 % of the pages occupied.
+// Beside the larger one it never could.
+func TestDrainedQueueAmongHolesTakesJobs(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	for _, cached := range []int{145_000, 175_000} {
+		t.Run(fmt.Sprint(cached), func(t *testing.T) {
+			addAndFinish(t, keptQueueAmongHoles(t, cached), 20_000)
+		})
+	}
+}
+
+func TestBacklogAmongHolesLeavesTheHistory(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	_, c := memoryLimit{bytes: 512 << 20, cgroup: true}.start(t)
+	c.RunLines("XGROUP CREATE jobs g 0 MKSTREAM", "XCFGSET jobs KEEP 1d")
+	addAndFinish(t, c, 1000) // too few for the stage crowded to delete
+	makeHoles(c, 280<<20)
+	addUntilRefused(c, "RPUSH backlog", holesJobBytes)
+	c.WantText("fragmented", "INFO checks")
+	c.Want(":1000", "XLEN", "jobs")
 }
