@@ -11,7 +11,15 @@ type correction struct {
 
 // corrections has the expected failures, by the version of the release. Only those of the last
 // release are used.
-var corrections = map[string][]correction{}
+var corrections = map[string][]correction{
+	"0.8.0": {{
+		wrong: "a group that the console had resumed ignored a policy's pause",
+		pkg:   "./tests/integration/tools", test: "TestConsole",
+		files: "tests/integration/node/console.js",
+		old:   `command: /PAUSED no/`,
+		new:   `command: /PAUSED default/`,
+	}},
+}
 
 // leftOut lists the tests that do not judge today's behaviour.
 var leftOut = []string{

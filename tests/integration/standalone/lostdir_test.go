@@ -55,17 +55,23 @@ func TestLostDirectory(t *testing.T) {
 			t.Parallel()
 			p := startFilled(t)
 			dir, saved := p.GivenDir(), t.TempDir()
+			worker := p.StartWorker("mail")
+			worker.Works("before")
 			kit.RunTool(t, "", "sh", "-c", script, dir)
 			p.Eventually("do not restart", "INFO", "checks")
 			p.ToolSays(6, "redis-cli --rdb", "status", "--check")
 			failLog(t, p)
 			p.ToolSays(4, "redis-cli --rdb", "status")
+			if checks := string(p.Client().Do("INFO", "checks").Text); strings.Contains(checks, "BGSAVE") {
+				t.Error(checks)
+			}
 
 			keys := p.Client().Do("DBSIZE").String()
 			kit.RunTool(t, "", cli, "-s", p.Sock, "--rdb", filepath.Join(saved, "dump.rdb"))
 			p.Restart("--dir", saved)
 			p.Eventually(keys, "DBSIZE")
 			p.Eventually("1-0", "XREADGROUP", "GROUP", "g", "c", "STREAMS", "jobs", ">")
+			worker.Works("afterwards")
 		})
 	}
 }
