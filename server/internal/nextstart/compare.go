@@ -47,6 +47,13 @@ type difference struct{ settings, users []string }
 
 // compare returns the notices. Without a file to save them in, changes are meant to be temporary.
 func (w *Watch) compare() (list []facts.Notice) {
+	origin := w.next.Origin()
+	for _, text := range origin.Ambiguous {
+		list = append(list, facts.Notice{Problem: text, Advice: "write m for minutes, or 30d for a month"})
+	}
+	if w.next.File() == "" && w.aclFile == "" {
+		return list
+	}
 	w.Lock.Lock()
 	names := w.differingSettings()
 	running := w.Node.Users()
@@ -55,7 +62,6 @@ func (w *Watch) compare() (list []facts.Notice) {
 	w.Lock.Unlock()
 
 	var found [len(texts)]difference
-	origin := w.next.Origin()
 	for _, name := range names {
 		kind := inFile
 		if slices.Contains(origin.Pinned, name) {
@@ -72,13 +78,10 @@ func (w *Watch) compare() (list []facts.Notice) {
 		found[kind].users = append(found[kind].users, name)
 	}
 	for kind, d := range found {
-		hasFile := w.next.File() != "" || w.aclFile != "" && len(d.users) > 0
+		hasFile := w.next.File() != "" || len(d.users) > 0
 		if hasFile && len(d.settings)+len(d.users) > 0 {
 			list = append(list, d.notice(texts[kind]))
 		}
-	}
-	for _, text := range origin.Ambiguous {
-		list = append(list, facts.Notice{Problem: text, Advice: "write m for minutes, or 30d for a month"})
 	}
 	return list
 }

@@ -69,7 +69,11 @@ func (w *Watch) update(now time.Time) {
 		w.failure = w.load()
 	}
 	var result session.NextStart
-	if f := w.failure; f != nil && now.Sub(w.failedSince) >= f.grace {
+	switch f, file := w.failure, w.Node.Settings.File(); {
+	case f == nil || now.Sub(w.failedSince) < f.grace:
+	case file != "" && stampsOf([]string{file}) == nil: // a start script may write it, and delete its secrets
+		result.Notices = []facts.Notice{{Problem: file + " is gone", Advice: "the next start needs it"}}
+	default:
 		result.Failure = facts.Finding{Problem: "the next start would fail: " + f.problem, Advice: f.advice}
 	}
 	if w.users != nil {

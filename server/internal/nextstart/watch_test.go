@@ -120,6 +120,16 @@ func TestWrongFiles(t *testing.T) {
 	}
 }
 
+func TestDeletedConfigurationIsNoFinding(t *testing.T) {
+	f := newFixture(t).start("timeout 5")
+	f.must(os.Remove("conf"))
+	f.after(0, "")
+	f.after(time.Second, "conf is gone")
+	if problem := f.Node.NextStart.Failure.Problem; problem != "" {
+		t.Error(problem)
+	}
+}
+
 func TestCertificateLacksItsKey(t *testing.T) {
 	f := newFixture(t)
 	ca, err := peer.NewAuthority("c", time.Now())
