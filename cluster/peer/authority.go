@@ -169,7 +169,8 @@ func (a *Authority) BeginRenewal(now time.Time) error {
 	return nil
 }
 
-// SaveNode issues a certificate for a node as Issue does, and writes <name>.crt and <name>.key to a directory. It replaces nothing.
+// SaveNode issues a certificate for a node as Issue does, and writes <name>.crt and <name>.key to a directory.
+// It replaces them only after BeginRenewal.
 func (a *Authority) SaveNode(dir, name, cluster, node string, now time.Time) error {
 	cert, key, err := a.Issue(cluster, node, now)
 	if err != nil {

@@ -40,8 +40,8 @@ node's certificate has the URI streamd://CLUSTER/NODE among its alternative name
 				return err
 			}
 			if want.Renew {
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "Renewed in %s. Copy ca.crt, and each .crt with its .key, "+
-					"over the old files; servers need no restart.\n", dir)
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "Renewed in %s. Copy each .crt with its .key over the old files; "+
+					"servers need no restart. Their ca.crt must contain the one in this directory.\n", dir)
 				return err
 			}
 			printCertUsage(&want, cmd.OutOrStdout(), dir)

@@ -67,13 +67,25 @@ func (c *Certs) check(dir, name string) error {
 		}
 	}
 	for _, one := range append(names, taken[1:]...) {
-		for _, file := range []string{one + ".crt", one + ".key"} {
-			if _, err := os.Lstat(filepath.Join(dir, file)); !c.Renew && !errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("%s exists already, and is not replaced without --renew", filepath.Join(dir, file))
-			}
+		switch file := existingFile(dir, one); {
+		case file != "" && !c.Renew:
+			return fmt.Errorf("%s exists already, and is not replaced without --renew", file)
+		case file == "" && c.Renew && existingFile(dir, "ca") != "":
+			return fmt.Errorf("%s has no certificate %s: check the name, or leave out --renew", dir, one)
 		}
 	}
 	return nil
+}
+
+// existingFile returns the path of the certificate or the key with this name, or "".
+func existingFile(dir, name string) string {
+	for _, suffix := range []string{".crt", ".key"} {
+		file := filepath.Join(dir, name+suffix)
+		if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
+			return file
+		}
+	}
+	return ""
 }
 
 // openAuthority loads the authority of a directory, or makes one if both its files are missing.
@@ -107,8 +119,11 @@ func (c *Certs) Make(dir, name string, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("authority in %s: %w", dir, err)
 	}
+	names := authority.Clusters(dir)
+	if c.Renew && name != "" && !slices.Contains(names, name) {
+		return cli.Usagef("%s has no certificates of the cluster %s", dir, name)
+	}
 	if name == "" && len(c.Nodes) > 0 {
-		names := authority.Clusters(dir)
 		if len(names) > 1 {
 			return cli.Usagef("%s has certificates of the clusters %s: choose one with --cluster",
 				dir, strings.Join(names, ", "))

@@ -31,6 +31,10 @@ func TestRenew(t *testing.T) {
 			t.Errorf("%s should change: %v; %v", file, changes, err)
 		}
 	}
+	mistyped := Certs{Nodes: []string{"aa"}, Renew: true}
+	if mistyped.Make(dir, "", now) == nil || renewal.Make(dir, "order", now) == nil {
+		t.Error("an unknown node or cluster was renewed")
+	}
 	files, err := peer.OpenTLS(in("a.crt"), in("a.key"), in(AuthorityCert))
 	if err != nil {
 		t.Fatal(err)
