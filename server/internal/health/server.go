@@ -135,7 +135,7 @@ func checkData(s *server, found report) {
 	if n := s.NumOnHold(); n > 0 {
 		found(fmt.Sprintf("keys are on hold after a panic: %d", n), "`XHOLD LIST` names them")
 	}
-	if err := s.Host.LogStatus().LastSaveErr; err != nil {
+	if err := s.Host.LogStatus().LastSaveErr; err != nil && s.env.MissingFile == "" {
 		found("the last snapshot failed: "+err.Error(), "remove the cause, and send `BGSAVE`")
 	}
 }

@@ -2,9 +2,11 @@ package rdbsync
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 
 	"github.com/streamd/streamd/aof"
 )
@@ -34,7 +36,8 @@ func (s *spool) add(b []byte) (err error) {
 		// Startup deletes files with this name, in case the process ends before the file is
 		// unlinked.
 		s.file, err = os.CreateTemp(s.dir, "received-*.tmp")
-		if err != nil { // this transfer may rescue the data of a lost directory
+		if err != nil && !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+			// This transfer may rescue the data of a lost directory.
 			s.dir = os.TempDir()
 			s.file, _ = os.CreateTemp(s.dir, "received-*.tmp")
 		}

@@ -25,7 +25,9 @@ func (o *outcomes) advance(nowMS int64) {
 		copy(o.counts[passed:], o.counts[:])
 		clear(o.counts[:passed])
 	}
-	o.minute = minute
+	if minute != o.minute-1 { // a scrape may be a little older than the last op
+		o.minute = minute
+	}
 }
 
 // add counts n deliveries that have ended with this value of machine.NackMode. Those that were

@@ -113,9 +113,12 @@ func (q *Queue) addTroubles(part *Queue) {
 	if len(all) == 0 {
 		return
 	}
+	q.Values["trouble"] = cmp.Or(streams.MergeTroubles(q.text("trouble"), part.text("trouble"))...)
+	if len(all) == 1 {
+		return
+	}
 	if q.Values["troubles"] == nil {
 		q.names = append(q.names, "troubles")
 	}
 	q.Values["troubles"] = strings.Join(all, ",")
-	q.Values["trouble"] = cmp.Or(streams.MergeTroubles(q.text("trouble"), part.text("trouble"))...)
 }

@@ -26,7 +26,7 @@ type Troubled struct {
 	Partial bool  `json:"partial"` // there may be more
 }
 
-// CountTroubled returns nil if no queue is in trouble, or if the server refuses to list them.
+// CountTroubled returns nil if no queue is in trouble, or if the user or the server lacks XQUEUES.
 // The context of c must have a deadline.
 func CountTroubled(c *connect.Conn) *Troubled {
 	deadline, _ := c.Context().Deadline()
@@ -38,7 +38,7 @@ func CountTroubled(c *connect.Conn) *Troubled {
 	all = slices.DeleteFunc(all, func(q *Queue) bool { return q.text("trouble") == "" && q.text("warning") == "" })
 	t := &Troubled{Partial: err != nil || len(all) >= maxTroubled}
 	t.Count = int64(len(sumPartitions(slices.DeleteFunc(all, (*Queue).flows))))
-	if t.Count == 0 && (err == nil || connect.Code(err) != "") {
+	if t.Count == 0 && (err == nil || connect.Code(err) == "NOPERM" || connect.Code(err) == "ERR") {
 		return nil
 	}
 	return t
