@@ -50,7 +50,7 @@ func TestPolicyPausesAResumedWorker(t *testing.T) {
 
 	c.RunLines("XPOLICY SET pause MATCH jobs:* PAUSED yes", "XADD jobs:a * name second")
 	overriding.Works("meanwhile")
-	p.InLog("overrides the pause of a policy.*jobs:b")
+	p.InLog("jobs:b.*overrides the pause of a policy")
 	kit.Equal(t, "whether the paused worker ran", resumed.Ran("second"), false)
 	c.RunLines("XPOLICY DEL pause")
 	kit.Until(t, "the pause ends", func() bool { return resumed.Ran("second") })
