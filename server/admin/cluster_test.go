@@ -96,6 +96,8 @@ func TestClusterQueries(t *testing.T) {
 		{"a", "CLUSTER REPLICAS " + strings.Repeat("x", 100), "-ERR Unknown node " + strings.Repeat("x", 100)},
 		{"a", "CLUSTER COUNT-FAILURE-REPORTS " + idC, ":0"},
 		{"a", "CLUSTER COUNT-FAILURE-REPORTS foo", "-ERR Unknown node foo"},
+		{"a", "CLUSTER SLOTS", `*3[*3[:0, :8191, ` + slotsA + `], *3[:8192, :8192, ` + slotsB + `], *3[:8193, :16383, ` + slotsB + `]]`},
+		{"a", "READONLY", "+OK"},
 		{"a", "CLUSTER SLOTS", `*3[*4[:0, :8191, ` + slotsA + `, ` + slotsB + `], *4[:8192, :8192, ` + slotsB + `, ` + slotsA + `], *4[:8193, :16383, ` + slotsB + `, ` + slotsA + `]]`},
 		{"A", "CLUSTER SHARDS", `*2[%2{"slots": *2[:0, :8191], "nodes": *3[` + mapOf(idA, "7001", "127.0.0.1", "master", "100", "online") + `, ` + b("replica", "99") + `, ` + mapOf(idC, "7003", "10.0.0.3", "replica", "20", "fail") +
 			`]}, %2{"slots": *4[:8192, :8192, :8193, :16383], "nodes": *3[` + b("master", "50") + `, ` + mapOf(idA, "7001", "127.0.0.1", "replica", "50", "online") + `, ` + mapOf(idC, "7003", "10.0.0.3", "replica", "0", "fail") + `]}]`},
@@ -205,6 +207,20 @@ func TestClusterEndpointTypes(t *testing.T) {
 	}
 	if got, want := reply(r, "A", "CLUSTER", "SHARDS"), `"ip": "10.0.0.2", "endpoint": ""`; !strings.Contains(got, want) {
 		t.Errorf("%s is not in %s", want, got)
+	}
+}
+
+// c leads nothing, so it stays under both shards. With b failed too, this node may be cut off.
+func TestSlotsListFollowers(t *testing.T) {
+	for _, health := range []facts.Health{facts.Online, facts.Failed} {
+		top := threeNodes()
+		top.Nodes[1].Health = health
+		top.Nodes[2].Health = health
+		top.Shards[1].Replicas[2].Loading = false
+		got := reply(newClusterAdmin(t, top), "a", "CLUSTER", "SLOTS")
+		if strings.Count(got, idA) != 1 || strings.Count(got, idB) != 2 || strings.Count(got, idC) != 3 {
+			t.Errorf("with peers that are %v: %s", health, got)
+		}
 	}
 }
 

@@ -141,9 +141,10 @@ func slotRange(r facts.SlotRange) string {
 
 func clusterSlots(c *command.Ctx, t *session.Topology) {
 	ranges := 0
+	cutOff := lacksMajority(t)
 	at := c.W.Begin()
 	for _, r := range sortedRanges(t) {
-		nodes := serving(t, r.shard)
+		nodes := serving(t, r.shard, cutOff, c.S.ReadOnly)
 		if len(nodes) == 0 {
 			continue
 		}
@@ -158,14 +159,30 @@ func clusterSlots(c *command.Ctx, t *session.Topology) {
 	c.W.End(at, ranges)
 }
 
-// serving are the nodes that clients of a shard may turn to, its leader first.
-func serving(t *session.Topology, sh *session.ClusterShard) []int {
+// lacksMajority reports whether half of the nodes seem to have failed. Then this one may be cut off,
+// and clients need the others to get away from it.
+func lacksMajority(t *session.Topology) bool {
+	failed := 0
+	for i := range t.Nodes {
+		if t.Nodes[i].Health == facts.Failed {
+			failed++
+		}
+	}
+	return 2*failed >= len(t.Nodes)
+}
+
+// serving returns the nodes that clients of a shard may turn to, its leader first. Clients give a
+// node one role, so the leaders of other shards are left out. A READONLY connection gets those too:
+// its SCAN covers all replicas of a node, so with more primaries it would repeat keys.
+func serving(t *session.Topology, sh *session.ClusterShard, cutOff, readOnly bool) []int {
 	var nodes []int
 	if sh.Leader >= 0 {
 		nodes = append(nodes, sh.Leader)
 	}
 	for _, r := range sh.Replicas {
-		if r.Node != sh.Leader && !r.Loading && t.Nodes[r.Node].Health != facts.Failed {
+		follows := r.Node != sh.Leader && (readOnly || !t.Leads(r.Node))
+		usable := !r.Loading && t.Nodes[r.Node].Health != facts.Failed
+		if follows && (usable || cutOff) {
 			nodes = append(nodes, r.Node)
 		}
 	}
