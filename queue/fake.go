@@ -108,6 +108,7 @@ func (f *FakeClient) Run(ctx context.Context, handler Handler, added Added, o Ru
 	}
 	attempt := cmp.Or(o.Attempt, 1)
 	m := &Message{ID: added.ID, Stream: added.Stream, Fields: Fields{}, Attempt: attempt, LastAttempt: o.LastAttempt}
+	m.faked = m
 	maps.Copy(m.Fields, added.Fields)
 	err = recovering(handler)(ctx, m)
 

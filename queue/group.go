@@ -67,6 +67,7 @@ type source struct {
 	keeper        keeper   // belongs to the heartbeats after join
 	held          int      // unsettled deliveries; see slots
 	warned        sync.Map // has the names of the jobs that want too many attempts
+	wrapWarning   sync.Once
 }
 
 func newSource(stream, group string, o *workOptions) *source {

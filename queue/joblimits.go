@@ -58,9 +58,11 @@ func (l *jobLimits) around(name string, handler Handler) Handler {
 		m.LastAttempt = m.LastAttempt || l.isLast(m.Attempt)
 		d := m.delivery
 		if d == nil {
+			m.original().LastAttempt = m.LastAttempt
 			return handler(ctx, m)
 		}
 		d.source.warnOfJobAttempts(name, l.attempts)
+		d.warnOfWrappedRouter(name, l.timeout)
 		run := d.ownRun()
 		run.jobLimits = l
 		if l.timeout > 0 && l.timeout != d.timeout {
@@ -77,6 +79,19 @@ func (l *jobLimits) around(name string, handler Handler) Handler {
 		d.job.Store(&run)
 		return handler(ctx, m)
 	}
+}
+
+// warnOfWrappedRouter warns if a job has more time than the functions around its router. One that
+// commits a transaction would fail after each long run.
+func (d *delivery) warnOfWrappedRouter(job string, timeout time.Duration) {
+	if d.timeout == 0 || timeout <= d.timeout {
+		return
+	}
+	d.source.wrapWarning.Do(func() {
+		d.source.log.Warn("a function around the router has less time than the job",
+			"job", job, "timeout", timeout, "limit", d.timeout,
+			"fix", "instead of tx(router), give Work the router and the option Use(tx)")
+	})
 }
 
 var noLimits jobLimits

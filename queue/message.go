@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -38,6 +39,7 @@ type Message struct {
 	LastAttempt bool
 
 	delivery     *delivery // nil outside a worker
+	faked        *Message  // the original in a run of a FakeClient; otherwise nil
 	resultStream string
 	result       []any // the last arguments of XADD; nil: no result
 }
@@ -49,7 +51,17 @@ type Message struct {
 //
 // In a cluster both streams must share a slot, as "orders" and "{orders}:invoices" do.
 func (m *Message) SetResult(stream string, fields Fields) {
-	m.resultStream, m.result = stream, fields.appendTo(nil)
+	m = m.original()
+	m.resultStream = stream
+	m.result = fields.appendTo(nil)
+}
+
+// original returns the message that the worker or the fake reads. m may be a copy of it.
+func (m *Message) original() *Message {
+	if m.delivery != nil {
+		return &m.delivery.message
+	}
+	return cmp.Or(m.faked, m)
 }
 
 // Permanent wraps an error that no retry can fix. If a [Handler] returns it, the message becomes a
