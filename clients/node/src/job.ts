@@ -1,17 +1,18 @@
 // Named jobs. The field `job` has the name, and the field `data` the payload as JSON.
 import type { Limits } from "./attempt";
+import { KEYS } from "./keyed";
 import { checkKeys, type Keys, withKeys } from "./keys";
 import { applyLimits, checkHandler, type Handler, Message, payloadOf, Route } from "./message";
 import type { AddManyOptions, AddOptions, ScheduleOptions } from "./options";
 import { checkAddNames, checkLimits, checkNames } from "./options";
-import { Queue } from "./queue";
+import type { Queue } from "./queue";
 import { exactJSON, isSchema, type StandardSchema, validate } from "./schema";
 import { type Fields, jsonFields, nonempty } from "./values";
 
 /** A queue, whatever the type of its own payloads. */
 type AnyQueue = Pick<Queue, "add" | "addMany" | "schedule">;
 
-/** The keys and limits of a job, for `Job.with`. */
+/** The keys and limits of a job, for its constructor and `Job.with`. */
 export interface JobOptions<Input = unknown> extends Keys<Input>, Limits {}
 
 /** A kind of job, for any queue. Producers pass an Input, and its handler gets an Output. */
@@ -22,22 +23,27 @@ export class Job<Input = unknown, Output = Input> {
   #limits?: Limits;
 
   /** Without a schema, the payload must be plain JSON, and nothing checks its shape at run time. */
-  constructor(name: string, schema?: StandardSchema<Input, Output>) {
+  constructor(name: string, schema?: StandardSchema<Input, Output>, options?: JobOptions<Input>) {
     this.name = nonempty("the name of a job", name);
     if (schema !== undefined && !isSchema(schema)) {
       throw new TypeError("a job takes a Standard Schema, such as one of zod or valibot");
     }
     this.#schema = schema;
+    this.#define(this, options ?? {});
   }
 
   /** Returns a copy of the job with these keys and limits. Those that the options leave out stay. */
   with(options: JobOptions<Input>): this {
-    checkNames(options, ["idempotencyKey", "unique", "debounce", "attempts", "backoff", "timeout"]);
     const copy = Reflect.construct(Job, [this.name, this.#schema], this.constructor) as this; // it may be a subclass
     Object.assign(copy, this);
-    copy.#keys = checkKeys({ ...this.#keys, ...options });
-    copy.#limits = checkLimits({ ...this.#limits, ...options });
+    copy.#define(this, options);
     return copy;
+  }
+
+  #define(base: this, options: JobOptions<Input>): void {
+    checkNames(options, ["idempotencyKey", "unique", "debounce", "attempts", "backoff", "timeout"]);
+    this.#keys = checkKeys({ ...base.#keys, ...options });
+    this.#limits = checkLimits({ ...base.#limits, ...options });
   }
 
   /** Adds the job once, and returns its id. */
@@ -55,9 +61,8 @@ export class Job<Input = unknown, Output = Input> {
     }
     const keys = this.#keys;
     if (!keys) return queue.addMany(await Promise.all([...payloads].map((payload) => this.encode(payload))), options);
-    if (!(queue instanceof Queue)) throw new TypeError("addMany of a job with a key takes a Queue, and no wrapper");
-    const jobs = await Promise.all([...payloads].map((payload) => this.#encodeWithKeys(keys, payload, options)));
-    return queue.addEach(jobs.map(([fields]) => fields), options ?? {}, jobs.map(([, own]) => own));
+    const jobs = await Promise.all([...payloads].map((payload) => this.#encodeWithKeys(keys, payload)));
+    return queue.addMany(jobs.map(([fields, own]) => ({ ...fields, [KEYS]: own })), options);
   }
 
   /** Makes or replaces a schedule, and returns the time of its next job. */
@@ -96,7 +101,7 @@ export class Job<Input = unknown, Output = Input> {
     const limits = this.#limits;
     if (!limits) return new Route(this.name, run);
     return new Route(this.name, (m) => {
-      if (!isStandIn(m)) applyLimits(m, this.name, limits);
+      applyLimits(m, this.name, limits);
       return run(m);
     });
   }
@@ -136,7 +141,7 @@ export function router(...routes: Route[]): Handler {
   }
   return (m) => {
     const overwritten = Object.hasOwn(m, "name") && !isStandIn(m);
-    const name = overwritten ? (m.fields?.job ?? m.name) : m.name;
+    const name = overwritten ? (m.fields?.job ?? m.name) : (m.name ?? m.fields?.job);
     const handler = handlers.get(name);
     if (handler) return handler(m);
     throw new Error(name ? `no handler for the job ${JSON.stringify(name)}` : "the message has no field job");

@@ -1,6 +1,7 @@
 import { Call, UnavailableError } from "./call";
 import { CANCEL_SCRIPT } from "./cancel";
 import { FakeClient } from "./fake";
+import { copyForMiddleware, type Keyed, KEYS, optionsFor, restoreKeys } from "./keyed";
 import { code, isError, Link } from "./link";
 import type { Handler } from "./message";
 import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware";
@@ -12,10 +13,8 @@ import { type Status, statusOf, type TraceRow } from "./status";
 import { type Command, entryWords, type Fields, jsonFields, nonempty, type Word } from "./values";
 import { stopOnSignals, Worker } from "./worker";
 
-type Entry = (string | Buffer)[];
-
-/** The idempotency key and the other options of one XADD. */
-type Head = { key?: string; words: Word[] };
+/** The idempotency key, the other options and the fields of one XADD. */
+type Entry = { key?: string; head: Word[]; words: (string | Buffer)[] };
 
 const BATCH_BYTES = 1 << 20;
 
@@ -57,11 +56,12 @@ export class Queue<T = unknown> {
 
   /** Adds a message once, and returns its id. If the call gives up, the message may exist. */
   async add(fields: Fields, options: AddOptions = {}): Promise<string> {
+    options = optionsFor(fields, options); // an overridden addMany may add its jobs one by one
     const words = addWords(options);
     const key = options.idempotencyKey ?? "";
     if (key !== "") nonempty("idempotencyKey", key);
     const call = this.#call("add", options);
-    const ids = await this.#adding([fields], async ([entry]) => {
+    const ids = await this.#adding([fields], entryWords, async ([entry]) => {
       const send = (name: string, token: number) =>
         call.send("XADD", this.stream, "IDMP", name, token, ...words, ...entry);
       return [String(await (key === "" ? withTokens(1, send) : send(key, 0)))];
@@ -76,16 +76,16 @@ export class Queue<T = unknown> {
 
   /** Adds messages in few round trips, each once. It is not atomic: see AddManyError. */
   async addMany(messages: Iterable<Fields>, options: AddManyOptions = {}): Promise<string[]> {
-    return this.addEach(messages, options, []);
-  }
-
-  /** @internal As addMany, but a message has the options at its index in `own`, if there are any. */
-  async addEach(messages: Iterable<Fields>, options: AddManyOptions, own: AddOptions[]): Promise<string[]> {
     checkNames(options, ["delay", "ttl", "timeout"]);
-    const shared = { words: addWords(options) };
-    const heads = own.map((one) => ({ key: one.idempotencyKey, words: addWords(one) }));
+    const shared = addWords(options);
+    const { delay, ttl } = options;
+    const encode = (message: Keyed): Entry => {
+      const words = entryWords(message);
+      const keys = message[KEYS];
+      return { key: keys?.idempotencyKey, head: keys ? addWords({ ...keys, delay, ttl }) : shared, words };
+    };
     const call = this.#call("add", options);
-    return this.#adding([...messages], (entries) => this.#addBatches(call, (i) => heads[i] ?? shared, entries));
+    return this.#adding([...messages], encode, (entries) => this.#addBatches(call, entries));
   }
 
   /** Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did. */
@@ -138,25 +138,24 @@ export class Queue<T = unknown> {
   }
 
   /** Checks messages, and passes them through the middleware to `add`. */
-  #adding(messages: Fields[], add: (entries: Entry[]) => Promise<string[]>): Promise<string[]> {
-    const entries = messages.map(entryWords);
+  #adding<E>(messages: Keyed[], encode: (m: Keyed) => E, add: (entries: E[]) => Promise<string[]>): Promise<string[]> {
+    const entries = messages.map(encode);
     if (!this.#middleware.length) return add(entries);
     const wrapped = aroundAdding(this.#middleware, async (addition) => {
       if (addition.messages.length !== entries.length) {
         throw new TypeError("addMiddleware may change the fields of messages, but not their number");
       }
-      return add(addition.messages.map(entryWords));
+      return add(restoreKeys(messages, addition.messages).map(encode));
     });
-    return wrapped({ stream: this.stream, messages: messages.map((fields) => ({ ...fields })) });
+    return wrapped({ stream: this.stream, messages: messages.map(copyForMiddleware) });
   }
 
-  async #addBatches(call: Call, headOf: (index: number) => Head, entries: Entry[]): Promise<string[]> {
+  async #addBatches(call: Call, entries: Entry[]): Promise<string[]> {
     const ids: string[] = [];
     for (const batch of batches(entries)) {
       await withTokens(batch.length, async (name, first) => {
-        const commands = batch.map((entry, i): Command => {
-          const { key, words } = headOf(ids.length + i);
-          return ["XADD", this.stream, "IDMP", key ?? name, key ? 0 : first + i, ...words, ...entry];
+        const commands = batch.map(({ key, head, words }, i): Command => {
+          return ["XADD", this.stream, "IDMP", key ?? name, key ? 0 : first + i, ...head, ...words];
         });
         const replies = await call.pipeline(commands);
         ids.push(...replies.map((reply) => (isError(reply) ? "" : String(reply))));
@@ -193,7 +192,7 @@ function* batches(entries: Entry[]) {
   let start = 0;
   let size = 0;
   for (let end = 1; end <= entries.length; end++) {
-    for (const word of entries[end - 1]) size += word.length;
+    for (const word of entries[end - 1].words) size += word.length;
     if (end - start === MAX_TOKENS || size >= BATCH_BYTES || end === entries.length) {
       yield entries.slice(start, end);
       start = end;

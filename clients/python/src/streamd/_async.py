@@ -82,7 +82,6 @@ class AsyncQueue:
     add = _awaitable(Queue.add)
     add_json = _awaitable(Queue.add_json)
     add_many = _awaitable(Queue.add_many)
-    _add_many_keyed = _awaitable(Queue._add_many_keyed)
     cancel = _awaitable(Queue.cancel)
     status = _awaitable(Queue.status)
     schedule = _awaitable(Queue.schedule)

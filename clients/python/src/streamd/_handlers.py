@@ -176,7 +176,7 @@ class Handlers:
 
         delivery.on_cancel = cancel
         if delivery.cancelled_by:  # while the loop was blocked
-            delivery.message._recalled = True
+            delivery.message._run.recalled = True
             raise asyncio.CancelledError
 
     async def _await(self, delivery: Delivery, pending: Awaitable[object] | None = None) -> object:
@@ -193,5 +193,5 @@ class Handlers:
         if delivery.cancelled_by == "timeout":
             return TimeoutError("the handler exceeded its timeout").with_traceback(error.__traceback__)
         if task.cancelling() and self._state.stopping:  # asyncio.run cancels all tasks at its end
-            delivery.message._recalled = True
+            delivery.message._run.recalled = True
         return error

@@ -7,6 +7,7 @@ from typing import Any, Generic, TypedDict, TypeVar, Unpack, overload
 from ._async import AsyncQueue
 from ._handlers import check_handler
 from ._json import Validator, check_same, read, write
+from ._keyed import with_keys
 from ._keys import KeyFunction, Keys
 from ._limits import Limits, limits_of
 from ._message import Message, payload
@@ -95,8 +96,8 @@ class Job(Generic[T]):
     def add_many(self, queue: Queue | AsyncQueue, values: Iterable[T], **options: Unpack[AddManyOptions]) -> object:
         """Adds jobs as `Queue.add_many` does, and returns their ids."""
         if self.__keys.declared:
-            keyed = ((self.encode(value), self.__keys.options(value, {})) for value in values)
-            return _checked(queue)._add_many_keyed(keyed, **options)
+            keyed = (with_keys(self.encode(value), self.__keys.options(value, {})) for value in values)
+            return _checked(queue).add_many(keyed, **options)
         return _checked(queue).add_many(map(self.encode, values), **options)
 
     @overload

@@ -1,5 +1,6 @@
 """The types that a handler uses."""
 
+import copy
 import math
 import threading
 from collections.abc import Callable, Iterator, Mapping
@@ -11,6 +12,8 @@ from ._limits import Limits
 from ._values import Duration, Fields, entry_words, milliseconds, nonempty
 
 T = TypeVar("T")
+
+_NO_LIMITS = Limits()
 
 Outcome = Literal["done", "failed", "postponed", "dead"]
 
@@ -55,6 +58,15 @@ def payload(fields: Mapping[str, str], kind: Any) -> Any:
 
 
 @dataclass
+class _Run:
+    """The state that a message shares with its copies and its worker."""
+
+    result: tuple[str, list[bytes]] | None = None
+    recalled: bool = field(default=False, compare=False)  # by a stop or a loss
+    limits: Limits = field(default=_NO_LIMITS, compare=False)  # a router sets those of the job
+
+
+@dataclass
 class Message:
     """One delivery of an entry of a stream."""
 
@@ -66,9 +78,7 @@ class Message:
     """Is set if the delivery is lost, or `timeout` or `stop_timeout` is over. Raise an exception then."""
     last_attempt: bool = field(default=False, repr=False, compare=False)
     """A failure of this attempt makes a dead letter."""
-    _result: tuple[str, list[bytes]] | None = field(default=None, init=False, repr=False)
-    _recalled: bool = field(default=False, init=False, repr=False, compare=False)  # by a stop or a loss
-    _limits = Limits()  # a router sets those of the job
+    _run: _Run = field(default_factory=_Run, repr=False, kw_only=True)  # dataclasses.replace copies only arguments
 
     @property
     def name(self) -> str:
@@ -92,16 +102,30 @@ class Message:
         if error is None:
             return "done"
         error = decisive(error)
-        if self._recalled or isinstance(error, Later):
+        if self._run.recalled or isinstance(error, Later):
             return "postponed"
-        return "dead" if self.last_attempt or isinstance(error, Permanent) else "failed"
+        return "dead" if self._is_last() or isinstance(error, Permanent) else "failed"
 
     def set_result(self, stream: str, fields: Fields) -> None:
         """Names a message that the server adds exactly once, as it acknowledges this one.
 
         In a cluster both streams must share a slot, as "orders" and "{orders}:invoices" do.
         """
-        self._result = nonempty("stream", stream), entry_words(fields)
+        self._run.result = nonempty("stream", stream), entry_words(fields)
+
+    def _is_last(self) -> bool:
+        """Is `last_attempt`, also if the router has seen only a copy."""
+        return self.last_attempt or self._run.limits.is_last(self.attempt)
+
+    def __copy__(self) -> "Message":
+        twin = object.__new__(type(self))
+        vars(twin).update(vars(self))
+        return twin
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> "Message":
+        twin = copy.copy(self)
+        twin.fields = copy.deepcopy(self.fields, memo)
+        return twin
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Lets multiprocessing copy a message, although an Event cannot be pickled."""

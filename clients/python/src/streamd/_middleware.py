@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, TypeVar
 
+from ._keyed import Origins, Outgoing, keys_of
 from ._message import Message
 from ._values import Fields, entry_words
 
@@ -56,17 +57,18 @@ def around_adding(
     middleware: Sequence[AddMiddleware],
     stream: str,
     messages: Iterable[Fields],
-    send: Callable[[Iterable[Fields]], list[str]],
+    send: Callable[[Iterable[Outgoing]], list[str]],
 ) -> list[str]:
     if not middleware:
-        return send(messages)
+        return send((fields, keys_of(fields)) for fields in messages)
     addition = Addition(stream, tuple(map(_copy, messages)))
+    origins = Origins(addition.messages)
     failure: BaseException = RuntimeError("a middleware has swallowed an exception, and nothing was added")
     with ExitStack() as stack:
         for function in middleware:
             stack.enter_context(_blocking(function(addition), function))
         try:
-            ids = send(addition.messages)
+            ids = send(origins.restore(list(addition.messages)))
         except BaseException as error:
             failure = error
             raise

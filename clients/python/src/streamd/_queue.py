@@ -1,17 +1,16 @@
 """The queue, with calls that block."""
 
-import functools
-import itertools
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Any, TypedDict, Unpack
+from typing import Any, TypedDict, Unpack, cast
 
 import redis
 
 from ._call import Call, seconds_of
 from ._cancel import CANCEL_SCRIPT
 from ._json import json_fields
+from ._keyed import Outgoing, keys_of
 from ._message import Handler
 from ._middleware import AddMiddleware, around_adding, checked
 from ._options import Settings, WorkOptions
@@ -24,6 +23,8 @@ from ._worker import Worker
 
 _BATCH = 100  # the default IDMP-MAXSIZE
 _BATCH_BYTES = 1 << 20
+
+_Entry = tuple[str | None, Command, list[bytes]]  # the idempotency key, the other options, and the fields
 
 
 class AddOptions(TypedDict, total=False):
@@ -82,11 +83,14 @@ class Queue:
     def add(self, fields: Fields, **options: Unpack[AddOptions]) -> str:
         """Adds a message once, and returns its id. If the call gives up, the message may exist."""
         call = self._begin(options.get("timeout"))
+        if keys := keys_of(fields):  # an overridden add_many may add its jobs one by one
+            given = {name: value for name, value in options.items() if value is not None}
+            options = cast(AddOptions, {**keys, **given})
         words = _add_options(**options)
         key = options.get("idempotency_key")
 
-        def send(messages: Iterable[Fields]) -> list[str]:
-            (entry,) = map(entry_words, messages)
+        def send(messages: Iterable[Outgoing]) -> list[str]:
+            (entry,) = (entry_words(message) for message, _ in messages)
             with self._producers.borrow() as producer:
                 return [str(call.send(producer.link, producer.xadd(self.stream, key, words, entry)))]
 
@@ -100,37 +104,19 @@ class Queue:
         self, messages: Iterable[Fields], *, delay: Duration = 0, ttl: Duration = 0, timeout: Duration | None = None
     ) -> list[str]:
         """Adds messages in few round trips, each once. It is not atomic: see AddManyError."""
-        options = itertools.repeat((None, _add_options(delay=delay, ttl=ttl)))
-        send = functools.partial(self._send_many, self._begin(timeout), options)
+        words = _add_options(delay=delay, ttl=ttl)
+        call = self._begin(timeout)
+
+        def encode(fields: Fields, keys: Mapping[str, Any]) -> _Entry:
+            own = _add_options(delay=delay, ttl=ttl, **keys) if keys else words
+            return keys.get("idempotency_key"), own, entry_words(fields)
+
+        def send(outgoing: Iterable[Outgoing]) -> list[str]:
+            return self._send_many(call, [encode(fields, keys) for fields, keys in outgoing])
+
         return around_adding(self._middleware, self.stream, messages, send)
 
-    def _add_many_keyed(
-        self,
-        keyed: Iterable[tuple[Fields, AddOptions]],
-        *,
-        delay: Duration = 0,
-        ttl: Duration = 0,
-        timeout: Duration | None = None,
-    ) -> list[str]:
-        """Is `add_many` for messages that each have their own keys."""
-        call = self._begin(timeout)
-        jobs = list(keyed)
-        shared = AddOptions(delay=delay, ttl=ttl)
-        options = [(keys.get("idempotency_key"), _add_options(**(shared | keys))) for _, keys in jobs]
-
-        def send(messages: Iterable[Fields]) -> list[str]:
-            messages = list(messages)
-            if len(messages) != len(options):
-                raise ValueError("a middleware must not add or remove jobs that have keys")
-            return self._send_many(call, iter(options), messages)
-
-        return around_adding(self._middleware, self.stream, [fields for fields, _ in jobs], send)
-
-    def _send_many(
-        self, call: Call, options: Iterator[tuple[str | None, Command]], messages: Iterable[Fields]
-    ) -> list[str]:
-        """`options` yields the idempotency key and the other options of each message."""
-        entries = [entry_words(fields) for fields in messages]
+    def _send_many(self, call: Call, entries: list[_Entry]) -> list[str]:
         call.restart()
         ids: list[str] = []
         with self._producers.borrow() as producer:
@@ -138,7 +124,7 @@ class Queue:
                 if call.caller.left():
                     break
                 server = call.retrier(producer.link)
-                replies = server.pipeline([producer.xadd(self.stream, *next(options), entry) for entry in batch])
+                replies = server.pipeline([producer.xadd(self.stream, *entry) for entry in batch])
                 ids += [reply if isinstance(reply, str) else "" for reply in replies]
                 for reply in replies:
                     if isinstance(reply, Exception):
@@ -243,10 +229,10 @@ def _add_options(
     return words
 
 
-def _batches(entries: list[list[bytes]]) -> Iterator[list[list[bytes]]]:
+def _batches(entries: list[_Entry]) -> Iterator[list[_Entry]]:
     start = size = 0
-    for end, entry in enumerate(entries, 1):
-        size += sum(map(len, entry))
+    for end, (_, _, words) in enumerate(entries, 1):
+        size += sum(map(len, words))
         if end - start == _BATCH or size >= _BATCH_BYTES or end == len(entries):
             yield entries[start:end]
             start = end

@@ -37,7 +37,7 @@ class Router:
     def __call__(self, message: Message) -> object:
         if route := self._routes.get(message.name):
             if route._limits:
-                message._limits = route._limits
+                message._run.limits = route._limits
                 message.last_attempt |= route._limits.is_last(message.attempt)
             return route._handler(message, payload(message.fields, route._kind))
         raise unknown_job(message)

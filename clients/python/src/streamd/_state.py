@@ -72,7 +72,7 @@ class Delivery:
     def cancel(self, cause: Literal["timeout", "loss", "stop"]) -> None:
         if self.cancelled_by is None:
             self.cancelled_by = cause
-            self.message._recalled = cause != "timeout"
+            self.message._run.recalled = cause != "timeout"
             self.message.cancelled.set()
             if self.on_cancel:
                 self.on_cancel()
@@ -80,7 +80,7 @@ class Delivery:
     def outcome_of(self, error: BaseException) -> Outcome:
         """Interprets an exception, and logs a failure."""
         cause = decisive(error)
-        if self.message._recalled:
+        if self.message._run.recalled:
             return GIVE_BACK
         if isinstance(cause, Later):
             return Outcome("SILENT", cause.delay_ms)
@@ -94,13 +94,13 @@ class Delivery:
 
     def failure(self, error: str, delay_ms: int = 0) -> Outcome:
         """Returns the outcome of a failed attempt. The server enforces only the group's limit."""
-        if self.message._limits.is_last(self.attempt) and not self._last_in_group:
+        if self.message._run.limits.is_last(self.attempt) and not self._last_in_group:
             return Outcome("FATAL", error=error)
         return Outcome("FAIL", delay_ms, error)
 
     def retry_delay_ms(self) -> int:
         """Adds jitter to the backoff, so that messages that failed together come back apart."""
-        own = self.message._limits.backoff_ms
+        own = self.message._run.limits.backoff_ms
         wait = (own or self.group.backoff_ms())[: max(self.attempt, 1)][-1]
         delay_ms = int(wait * random.uniform(1, 1.25))
         return max(delay_ms, 1) if own else delay_ms  # without a DELAY, the group's backoff applies
@@ -194,7 +194,7 @@ class State:
             if delivery.outcome:
                 return False
             delivery.outcome = outcome
-        if attempts := delivery.message._limits.attempts:
+        if attempts := delivery.message._run.limits.attempts:
             delivery.group.check_attempts(delivery.message.name, attempts)
         self.finished.put(delivery)
         return True

@@ -174,7 +174,7 @@ class Worker:
 
     def _check_deadlines(self, delivery: Delivery, now: float) -> None:
         lease_end = max(delivery.confirmed_at, delivery.started_at) + delivery.group.lease
-        timeout = delivery.message._limits.timeout or self._settings.timeout
+        timeout = delivery.message._run.limits.timeout or self._settings.timeout
         if now >= delivery.started_at + _LONG_RUN and timeout == math.inf and not delivery.long_run_logged:
             delivery.long_run_logged = True
             delivery.log(WARNING, "job has run for 15 minutes, and has no time limit")
@@ -200,7 +200,7 @@ class Worker:
             delay_ms = max(delivery.retry_delay_ms(), left_ms)
             error = TimeoutError("the handler ignores its timeout")
             first = state.finish(delivery, delivery.failure(str(error), delay_ms), abandon=True)
-            if first and not delivery.lost and delivery.message.last_attempt:
+            if first and not delivery.lost and delivery.message._is_last():
                 delivery.log(ERROR, "message is dead", error=error, exc_info=error)
 
     def _log_stop(self) -> None:

@@ -1,0 +1,37 @@
+// Lets a message of a batch carry the keys of its job. A field for them would be signed or encrypted
+// with the others. A symbol is not, and `{ ...fields }` copies it.
+import type { AddOptions } from "./options";
+import type { Fields } from "./values";
+
+export const KEYS = Symbol("keys");
+const ORIGIN = Symbol("origin");
+
+export type Keyed = Fields & { [KEYS]?: AddOptions; [ORIGIN]?: number };
+
+/** Returns the options of a call with the keys that a message carries. The call's own keys win. */
+export function optionsFor(message: Keyed, options: AddOptions): AddOptions {
+  const keys = message?.[KEYS];
+  if (!keys) return options;
+  return { ...keys, ...Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) };
+}
+
+/** Returns a copy for middleware. It has its index in place of its keys, which so count in no other call. */
+export function copyForMiddleware({ [KEYS]: keys, ...fields }: Keyed, index: number): Keyed {
+  return { ...fields, ...(keys && { [ORIGIN]: index }) };
+}
+
+/** Gives the messages that middleware has passed on their keys back. */
+export function restoreKeys(originals: Keyed[], passed: readonly Keyed[]): readonly Keyed[] {
+  if (!originals.some((message) => message[KEYS])) return passed;
+  const found = new Set(passed.map((message) => message[ORIGIN]));
+  const byData = new Map<unknown, number[]>(); // structuredClone drops symbols
+  for (const [i, { data }] of originals.entries()) {
+    if (!byData.has(data)) byData.set(data, []);
+    if (!found.has(i)) byData.get(data)?.push(i);
+  }
+  const indexes = passed.map((message, place) => message[ORIGIN] ?? byData.get(message.data)?.shift() ?? place);
+  if (new Set(indexes).size < indexes.length) {
+    throw new TypeError("addMiddleware must pass on each job with a key once, and a rebuilt one in its place");
+  }
+  return passed.map((message, place) => ({ ...message, [KEYS]: originals[indexes[place]][KEYS] }));
+}

@@ -1,0 +1,66 @@
+// Keys and limits stay with a message that is moved or copied.
+const { deepEqual, equal, rejects, throws } = require("node:assert/strict");
+const { test } = require("node:test");
+const { drain, scene, streamd } = require("./scene");
+
+const { FakeClient, Job, Queue, router } = streamd;
+const index = new Job("j").with({ debounce: { key: Number, wait: 3600e3 } });
+const keys = (fake) => fake.added().map(({ unique }) => unique.replace("job:1:j:", "")).join("");
+const seal = (m) => ({ ...m, job: "other", data: "sealed" });
+
+async function throughMiddleware(change) {
+  const fake = new FakeClient();
+  const layer = async (addition, next) => {
+    addition.messages = await change(addition.messages);
+    return next();
+  };
+  await index.addMany(new Queue(fake, "s", { addMiddleware: [layer] }), [1, 2, 2, 3]);
+  return keys(fake);
+}
+
+test("copies: middleware reorders or rebuilds a batch", async () => {
+  for (const change of [(m) => m, seal, (m) => structuredClone(m)]) {
+    equal(await throughMiddleware((all) => all.map(change).reverse()), "3221");
+  }
+  equal(await throughMiddleware((all) => all.map((m) => ({ body: JSON.stringify(m) }))), "1223");
+  await rejects(throughMiddleware((all) => [{ n: 1 }, ...all.slice(0, 3)]), /in its place/);
+});
+
+test("copies: middleware mirrors a batch without its keys", async () => {
+  const audit = new FakeClient();
+  equal(await throughMiddleware((all) => new Queue(audit, "audit").addMany(all).then(() => all)), "1223");
+  equal(keys(audit), "");
+});
+
+test("copies: an overridden addMany sees jobs with keys", async () => {
+  class Reversing extends Queue {
+    addMany(messages, options) {
+      return super.addMany(messages.map(seal).reverse(), options);
+    }
+  }
+  const fake = new FakeClient();
+  const queue = new Reversing(fake, "s");
+  await index.addMany(queue, [1, 2, 3]);
+  equal(keys(fake), "321");
+  await index.addMany(Object({ addMany: ([m]) => queue.add(m) }), [4]);
+  equal(keys(fake), "3214");
+});
+
+scene("copies: limits", async (queue) => {
+  const job = new Job("j").with({ attempts: 1 });
+  const copiers = [(m) => ({ ...m }), (m) => ({ ...m, name: m.name }), (m) => Object.create(m)];
+  await job.addMany(queue, copiers.keys());
+  const seen = [];
+  const handler = router(job.handle((_, n) => seen.push(n) && Promise.reject(new Error("no bank"))));
+  await drain(queue, (m) => handler(copiers[m.json()](m)), { attempts: 2, backoff: [0] });
+  deepEqual(seen, [0, 1, 2]);
+});
+
+scene("copies: a job keeps the options of its constructor", async (queue) => {
+  const job = new Job("j", undefined, { idempotencyKey: Number, attempts: 1 });
+  equal(await job.add(queue, 7), await job.with({ timeout: 1 }).add(queue, 7));
+  const seen = [];
+  await drain(queue, router(job.handle((m) => seen.push(m.lastAttempt))));
+  deepEqual(seen, [true]);
+  throws(() => new Job("j", undefined, Object({ key: Number })), /no option key/);
+});

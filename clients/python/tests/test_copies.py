@@ -1,0 +1,91 @@
+"""Keys and limits stay with a message that is moved or copied."""
+
+import asyncio
+import copy
+import dataclasses
+import json
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from test_streamd import PATIENCE, Case, client
+
+from streamd import Addition, AsyncQueue, Job, Message, Queue, Router
+from streamd.testing import FakeClient
+
+index = Job("j", int, debounce=(int, 3600))
+
+CHANGES: dict[str, Callable[[Any], Any]] = {
+    "the same": lambda m: m,
+    "deep copy": copy.deepcopy,
+    "new data": lambda m: {**m, "data": "sealed"},
+    "new name": lambda m: {**m, "job": "other"},
+}
+
+
+def keys(fake: FakeClient) -> str:
+    return "".join(job.unique.removeprefix("job:1:j:") for job in fake.added())
+
+
+def through_middleware(change: Callable[[Any], Any]) -> str:
+    @contextmanager
+    def middleware(addition: Addition) -> Iterator[None]:
+        addition.messages = tuple(change(addition.messages))
+        yield
+
+    fake = FakeClient()
+    index.add_many(Queue(fake, "s", add_middleware=[middleware]), [1, 2, 3])
+    return keys(fake)
+
+
+class Keys(Case):
+    def test_middleware_reorders(self) -> None:
+        def reordered(change: Callable[[Any], Any]) -> str:
+            return through_middleware(lambda messages: map(change, messages[::-1]))
+
+        for name, change in CHANGES.items():
+            self.assertEqual(reordered(change), "321", name)
+
+    def test_middleware_rebuilds(self) -> None:
+        self.assertEqual(through_middleware(lambda ms: json.loads(json.dumps(ms))), "123")
+        self.assertRaisesRegex(ValueError, "in its place", through_middleware, lambda ms: [{"n": 1}, *ms[:2]])
+
+    def test_middleware_mirrors_without_keys(self) -> None:
+        audit = FakeClient()
+        self.assertEqual(through_middleware(lambda ms: Queue(audit, "audit").add_many(ms) and ms), "123")
+        self.assertEqual(keys(audit), "")
+
+    def test_overridden_add_many(self) -> None:
+        class Reversing(Queue):
+            def add_many(self, messages: Any, **options: Any) -> list[str]:
+                return super().add_many([change(m) for m in messages][::-1], **options)
+
+        class OneByOne(AsyncQueue):
+            async def add_many(self, /, messages: Any, **options: Any) -> list[str]:
+                return [await self.add(change(m), **options) for m in list(messages)[1:]]
+
+        for name in CHANGES:
+            change = CHANGES[name]
+            fake = FakeClient()
+            index.add_many(Reversing(fake, "s"), [1, 2, 3])
+            asyncio.run(index.add_many(OneByOne(fake, "s"), [4, 5, 6]))
+            self.assertEqual(keys(fake), "32156", name)
+
+
+class Limits(Case):
+    def test_copies(self) -> None:
+        seen = []
+
+        def wait(m: Message, _: int) -> None:
+            seen.append((m.attempt, m.cancelled.wait(PATIENCE)))
+            raise KeyError
+
+        slow = Job("slow", int, attempts=2, backoff=[0], timeout=0.001)
+        good = Job("good", int)
+        router = Router(slow.handle(wait), good.handle(lambda m, _: m.set_result(self.stream + ":out", m.fields)))
+        copiers: list[Callable[[Message], Message]] = [copy.copy, copy.deepcopy, dataclasses.replace]
+        slow.add_many(self.queue, range(3))
+        good.add_many(self.queue, range(3))
+        self.drain(lambda m: router(copiers[m.json()](m)), backoff=[3600])
+        self.assertEqual(sorted(seen), [(1, True)] * 3 + [(2, True)] * 3)
+        self.assertEqual((len(self.errors()), client.xlen(self.stream + ":out")), (3, 3))
