@@ -9,7 +9,7 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// TestJobRecipes runs docs/job-recipes.md. The comment behind each print has its output.
+// TestJobRecipes runs docs/job-recipes.md twice. The comment behind each print has its output.
 func TestJobRecipes(t *testing.T) {
 	suite.Long(t, "it runs Python")
 	t.Parallel()
@@ -28,13 +28,15 @@ func TestJobRecipes(t *testing.T) {
 		c.Want("+OK", append(strings.Fields(parts[0]), parts[1])...)
 	}
 	program := strings.Replace(all("(?s)```python\n(.*?)```"), "6379", kit.PortIn(p.Addr), 1)
-	cmd := kit.Command(t, kit.DebianPython, "-c", program)
-	cmd.Env = append(cmd.Env, kit.LibraryEnv("")...)
-	var log strings.Builder
-	cmd.Stderr = &log
-	out, err := cmd.Output()
-	if want := all(`print\(.*  # (.*)`); err != nil || string(out) != want {
-		t.Errorf("%v\ngot %q, want %q\n%s", err, out, want, &log)
+	for run := range 2 {
+		cmd := kit.Command(t, kit.DebianPython, "-c", program)
+		cmd.Env = append(cmd.Env, kit.LibraryEnv("")...)
+		var log strings.Builder
+		cmd.Stderr = &log
+		out, err := cmd.Output()
+		if want := all(`print\(.*  # (.*)`); err != nil || string(out) != want {
+			t.Errorf("run %d: %v\ngot %q, want %q\n%s", run+1, err, out, want, &log)
+		}
 	}
 
 	c.Do("XADD", "shop", "*", "job", "new", "data", "{}")
