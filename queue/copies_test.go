@@ -48,6 +48,11 @@ func TestKeysFollowTheirMessages(t *testing.T) {
 			}
 		}
 	}
+	fromFirst := func(messages []queue.Fields) {
+		for i := range messages {
+			messages[i] = queue.Fields{"job": messages[0]["job"], "data": "sealed"}
+		}
+	}
 	replaceFirst := func(messages []queue.Fields) { messages[0] = queue.Fields{"new": "yes"} }
 	for name, c := range map[string]struct {
 		changes changes
@@ -57,6 +62,7 @@ func TestKeysFollowTheirMessages(t *testing.T) {
 		"copies with new data":  {changes{clone, seal("data"), reverse}, "cba"},
 		"copies with new names": {changes{clone, seal("job"), reverse}, "cba"},
 		"rebuilt in order":      {changes{clone, seal("job"), seal("data")}, "abc"},
+		"rebuilt from one":      {changes{fromFirst}, "abc"},
 		"rebuilt and moved":     {changes{reverse, replaceFirst}, ""},
 	} {
 		got, err := addChanged(t.Context(), c.changes...)

@@ -3,7 +3,6 @@ package queue
 import (
 	"errors"
 	"reflect"
-	"slices"
 	"strings"
 )
 
@@ -46,13 +45,16 @@ func (o origins) follow(messages []Fields, options addOptions) (addOptions, erro
 		return options, nil
 	}
 	keys := make([]messageKeys, len(messages))
-	found := make([]bool, len(messages))
+	found := map[int]bool{}
 	for place, fields := range messages {
 		i := o.indexOf(fields, place)
 		keys[place] = (*options.own)[i]
 		found[i] = true
 	}
-	if slices.Contains(found, false) {
+	if len(found) == 1 { // all are built from a part of one, so they keep their places
+		return options, nil
+	}
+	if len(found) < len(messages) {
 		return options, errors.New("middleware must pass on each job with a key once, and a rebuilt one in its place")
 	}
 	options.own = &keys

@@ -1,6 +1,6 @@
 // Named jobs. The field `job` has the name, and the field `data` the payload as JSON.
 import type { Limits } from "./attempt";
-import { KEYS } from "./keyed";
+import { BATCH, Batch, KEYS } from "./keyed";
 import { checkKeys, type Keys, withKeys } from "./keys";
 import { applyLimits, checkHandler, type Handler, Message, payloadOf, Route } from "./message";
 import type { AddManyOptions, AddOptions, ScheduleOptions } from "./options";
@@ -62,7 +62,10 @@ export class Job<Input = unknown, Output = Input> {
     const keys = this.#keys;
     if (!keys) return queue.addMany(await Promise.all([...payloads].map((payload) => this.encode(payload))), options);
     const jobs = await Promise.all([...payloads].map((payload) => this.#encodeWithKeys(keys, payload)));
-    return queue.addMany(jobs.map(([fields, own]) => ({ ...fields, [KEYS]: own })), options);
+    const messages = jobs.map(([fields, own]) => ({ ...fields, [KEYS]: own }));
+    checkAddNames(options ?? {});
+    const carrying = { ...options, [BATCH]: new Batch([...messages]) };
+    return queue.addMany(messages, carrying);
   }
 
   /** Makes or replaces a schedule, and returns the time of its next job. */

@@ -1,7 +1,7 @@
 import { Call, UnavailableError } from "./call";
 import { CANCEL_SCRIPT } from "./cancel";
 import { FakeClient } from "./fake";
-import { copyForMiddleware, type Keyed, KEYS, optionsFor, restoreKeys } from "./keyed";
+import { Batch, copyForMiddleware, type Keyed, KEYS, optionsFor, restoreKeys } from "./keyed";
 import { code, isError, Link } from "./link";
 import type { Handler } from "./message";
 import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware";
@@ -85,7 +85,8 @@ export class Queue<T = unknown> {
       return { key: keys?.idempotencyKey, head: keys ? addWords({ ...keys, delay, ttl }) : shared, words };
     };
     const call = this.#call("add", options);
-    return this.#adding([...messages], encode, (entries) => this.#addBatches(call, entries));
+    const keyed = Batch.rekeyed(options, [...messages], true);
+    return this.#adding(keyed, encode, (entries) => this.#addBatches(call, entries));
   }
 
   /** Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did. */

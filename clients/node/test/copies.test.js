@@ -44,6 +44,10 @@ test("copies: an overridden addMany sees jobs with keys", async () => {
   equal(keys(fake), "321");
   await index.addMany(Object({ addMany: ([m]) => queue.add(m) }), [4]);
   equal(keys(fake), "3214");
+  const cloning = { addMany: (all, options) => queue.addMany(structuredClone(all), options) };
+  queue.addMany = Queue.prototype.addMany;
+  await index.addMany(Object(cloning), [5, 6]);
+  equal(keys(fake), "321456");
 });
 
 scene("copies: limits", async (queue) => {

@@ -48,6 +48,7 @@ class Keys(Case):
 
     def test_middleware_rebuilds(self) -> None:
         self.assertEqual(through_middleware(lambda ms: json.loads(json.dumps(ms))), "123")
+        self.assertEqual(through_middleware(lambda ms: [{**ms[0], "data": "sealed"} for _ in ms]), "123")
         self.assertRaisesRegex(ValueError, "in its place", through_middleware, lambda ms: [{"n": 1}, *ms[:2]])
 
     def test_middleware_mirrors_without_keys(self) -> None:
@@ -64,8 +65,9 @@ class Keys(Case):
             async def add_many(self, /, messages: Any, **options: Any) -> list[str]:
                 return [await self.add(change(m), **options) for m in list(messages)[1:]]
 
-        for name in CHANGES:
-            change = CHANGES[name]
+        changes = CHANGES | {"JSON": lambda m: json.loads(json.dumps(m))}
+        for name in changes:
+            change = changes[name]
             fake = FakeClient()
             index.add_many(Reversing(fake, "s"), [1, 2, 3])
             asyncio.run(index.add_many(OneByOne(fake, "s"), [4, 5, 6]))

@@ -5,6 +5,7 @@ from datetime import datetime
 from typing import Any, Generic, TypedDict, TypeVar, Unpack, overload
 
 from ._async import AsyncQueue
+from ._batch import Batch
 from ._handlers import check_handler
 from ._json import Validator, check_same, read, write
 from ._keyed import with_keys
@@ -97,7 +98,9 @@ class Job(Generic[T]):
         """Adds jobs as `Queue.add_many` does, and returns their ids."""
         if self.__keys.declared:
             keyed = (with_keys(self.encode(value), self.__keys.options(value, {})) for value in values)
-            return _checked(queue).add_many(keyed, **options)
+            if type(_checked(queue)).add_many in (Queue.add_many, AsyncQueue.add_many):
+                return queue.add_many(keyed, **options)
+            return Batch(queue.stream).pass_to(lambda messages: queue.add_many(messages, **options), keyed)
         return _checked(queue).add_many(map(self.encode, values), **options)
 
     @overload

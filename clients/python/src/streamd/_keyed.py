@@ -56,6 +56,8 @@ class Origins:
         if len(messages) != len(self._keys):
             raise ValueError("a middleware must not add or remove jobs that have keys")
         indexes = [self._index_of(fields, place) for place, fields in enumerate(messages)]
+        if len(set(indexes)) == 1:  # all are built from a part of one
+            return list(zip(messages, self._keys, strict=True))
         if len(set(indexes)) < len(indexes):
             raise ValueError("a middleware must pass on each job with a key once, and a rebuilt one in its place")
         return [(fields, self._keys[index]) for fields, index in zip(messages, indexes, strict=True)]

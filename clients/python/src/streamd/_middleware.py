@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, TypeVar
 
+from ._batch import running
 from ._keyed import Origins, Outgoing, keys_of
 from ._message import Message
 from ._values import Fields, entry_words
@@ -64,7 +65,7 @@ def around_adding(
     addition = Addition(stream, tuple(map(_copy, messages)))
     origins = Origins(addition.messages)
     failure: BaseException = RuntimeError("a middleware has swallowed an exception, and nothing was added")
-    with ExitStack() as stack:
+    with running(None), ExitStack() as stack:
         for function in middleware:
             stack.enter_context(_blocking(function(addition), function))
         try:

@@ -7,6 +7,7 @@ from typing import Any, TypedDict, Unpack, cast
 
 import redis
 
+from ._batch import rekeyed
 from ._call import Call, seconds_of
 from ._cancel import CANCEL_SCRIPT
 from ._json import json_fields
@@ -83,6 +84,7 @@ class Queue:
     def add(self, fields: Fields, **options: Unpack[AddOptions]) -> str:
         """Adds a message once, and returns its id. If the call gives up, the message may exist."""
         call = self._begin(options.get("timeout"))
+        (fields,) = rekeyed(self.stream, [fields], whole=False)
         if keys := keys_of(fields):  # an overridden add_many may add its jobs one by one
             given = {name: value for name, value in options.items() if value is not None}
             options = cast(AddOptions, {**keys, **given})
@@ -114,7 +116,7 @@ class Queue:
         def send(outgoing: Iterable[Outgoing]) -> list[str]:
             return self._send_many(call, [encode(fields, keys) for fields, keys in outgoing])
 
-        return around_adding(self._middleware, self.stream, messages, send)
+        return around_adding(self._middleware, self.stream, rekeyed(self.stream, messages, whole=True), send)
 
     def _send_many(self, call: Call, entries: list[_Entry]) -> list[str]:
         call.restart()
