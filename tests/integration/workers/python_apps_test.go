@@ -87,6 +87,13 @@ func TestDjangoBackend(t *testing.T) {
 	a.run("-m", "unittest", "test_django")
 }
 
+func TestDjangoCaches(t *testing.T) {
+	t.Parallel()
+	a := newPythonApp(t, "django", "django_redis", "pymemcache")
+	kit.Tool(t, "memcached")
+	a.run("-m", "unittest", "test_caches")
+}
+
 // TestDjangoDatabaseRestart: no job dies of a connection that a restart of PostgreSQL has broken.
 // As with requests, only a connection that outlives its job can cost an attempt.
 func TestDjangoDatabaseRestart(t *testing.T) {

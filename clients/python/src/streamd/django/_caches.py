@@ -6,6 +6,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from django.core.cache import BaseCache, caches
+from django.core.cache.backends.memcached import PyLibMCCache
 
 
 class _Kept(threading.local):
@@ -40,9 +41,14 @@ def _new_clients() -> dict[str, Any]:
     for alias in caches:
         with suppress(Exception):  # only a job that uses this cache gets its error
             client = caches.create_connection(alias)
-            if not _is_asynchronous(type(client)):
+            if _stays_open(type(client)) and not _is_asynchronous(type(client)):
                 clients[alias] = client
     return clients
+
+
+def _stays_open(backend: Any) -> bool:
+    """Reports whether close() does nothing. Other clients may remember an outage for minutes, as pymemcache does."""
+    return backend.close in (BaseCache.close, PyLibMCCache.close)
 
 
 def _is_asynchronous(backend: Any) -> bool:

@@ -1,0 +1,76 @@
+"""Django's cache clients from one job to the next, with the real backends."""
+
+import getpass
+import os
+import socket
+import subprocess
+import tempfile
+import time
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+import redis
+from asgiref.sync import sync_to_async
+from django.conf import settings
+from django.core.cache import cache
+from django.test import override_settings
+
+from streamd import Message, Queue
+from streamd.django import database_connections
+
+settings.configure()
+URL = os.environ["STREAMD_URL"]
+client: Any = redis.from_url(URL)
+
+
+class InThread(unittest.TestCase):
+    def handler(self, job: Callable[[], None]) -> Any:
+        return lambda m: job()
+
+    def work(self, backend: str, location: str, count: int, job: Callable[[], None]) -> None:
+        queue = Queue(client, self.id())
+        queue.add_many([{"n": 1}] * count)
+        with override_settings(CACHES={"default": {"BACKEND": backend, "LOCATION": location}}):
+            queue.work("g", self.handler(job), middleware=[database_connections], attempts=1, until_empty=True)
+
+    def start_memcached(self, path: str) -> None:
+        server = self.enterContext(subprocess.Popen(["memcached", "-s", path, "-u", getpass.getuser()]))
+        self.addCleanup(server.kill)
+        with socket.socket(socket.AF_UNIX) as probe:
+            while probe.connect_ex(path) and server.poll() is None:
+                time.sleep(0.01)
+
+    def test_memcached_returns(self) -> None:
+        path = self.enterContext(tempfile.TemporaryDirectory()) + "/socket"
+        seen: list[object] = []
+
+        def job() -> None:
+            try:
+                cache.set("n", 1)
+                seen.append(cache.get("n"))
+            except OSError:
+                seen.append("away")
+                self.start_memcached(path)
+
+        self.work("django.core.cache.backends.memcached.PyMemcacheCache", path, 3, job)
+        self.assertEqual(seen, ["away", 1, 1])
+
+    def test_redis_connects_once(self) -> None:
+        ids: list[int] = []
+        for backend, job in {
+            "django.core.cache.backends.redis.RedisCache": lambda: ids.append(cache._cache.get_client().client_id()),
+            "django_redis.cache.RedisCache": lambda: ids.append(cache.client.get_client().client_id()),
+        }.items():
+            with self.subTest(backend):
+                ids.clear()
+                self.work(backend, URL, 20, job)
+                self.assertEqual(ids, [ids[0]] * 20)
+
+
+class InTask(InThread):
+    def handler(self, job: Callable[[], None]) -> Any:
+        async def handle(m: Message) -> None:
+            await sync_to_async(job)()
+
+        return handle
