@@ -10,6 +10,10 @@ const (
 	// A read may stay blocked at the server after its connection has broken, but not for orphanWait.
 	orphanWait = time.Second
 	orphanPage = 1000
+	// A message that the network cannot carry would be read first for ever, and block all others.
+	maxGiveBacks = 3
+	// Messages that went to other workers stay in orphans.losses until it has this size.
+	maxLosses = 10_000
 )
 
 // orphans gives back the messages of reads whose replies were lost. They would otherwise fail an
@@ -19,15 +23,28 @@ type orphans struct {
 
 	// mu guards the fields below. A refill holds it, so that no search takes its messages for orphans.
 	mu       sync.Mutex
-	failedAt time.Time // of the last read that failed; zero: no search is owed
-	searched bool      // once since then
+	failedAt time.Time        // of the last read that failed; zero: no search is owed
+	searched bool             // once since then
+	losses   map[streamID]int // the lost replies of each message since it last arrived
 }
 
-// noteRead notes the error of a read. The caller holds mu.
-func (o *orphans) noteRead(err error) {
+type streamID struct{ stream, id string }
+
+// noteRead notes the result of a read. The caller holds mu.
+func (o *orphans) noteRead(reply any, err error) {
 	if err != nil && o.w.retryable(err) {
 		o.failedAt = time.Now()
 		o.searched = false
+	}
+	if len(o.losses) == 0 {
+		return
+	}
+	for _, s := range o.w.sources {
+		for _, entry := range entriesOf(reply, s.stream) {
+			if parts := as[[]any](entry); len(parts) > 0 {
+				delete(o.losses, streamID{s.stream, as[string](parts[0])})
+			}
+		}
 	}
 }
 
@@ -54,7 +71,7 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 		reply, err = l.once(ctx, command...)
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		o.noteRead(err)
+		o.noteRead(reply, err)
 		return err
 	})
 	return reply, err
@@ -71,6 +88,9 @@ func (o *orphans) search(ctx context.Context, l *link) error {
 	last := time.Since(o.failedAt) >= orphanWait
 	if o.searched && !last {
 		return nil
+	}
+	if o.losses == nil || len(o.losses) > maxLosses {
+		o.losses = map[streamID]int{}
 	}
 	known := map[string]bool{} // all messages of a read share its receipt
 	for _, d := range o.w.slots.all() {
@@ -108,7 +128,7 @@ func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[st
 			copy(parts[:], as[[]any](row))
 			id, receipt := as[string](parts[0]), as[string](parts[4])
 			start = "(" + id
-			if receipt != "" && !known[receipt] {
+			if receipt != "" && !known[receipt] && o.mayGiveBack(s, id) {
 				found = append(found, &delivery{source: s, id: id, receipt: receipt})
 			}
 		}
@@ -119,6 +139,19 @@ func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[st
 	if _, err := l.once(ctx, deliveryCommand(giveBack, found)...); err != nil {
 		return err
 	}
+	for _, d := range found {
+		o.losses[streamID{s.stream, d.id}]++
+	}
 	s.log.Info("gave back messages whose reply was lost", "count", len(found))
 	return nil
+}
+
+// mayGiveBack reports whether a message is within maxGiveBacks, and warns once if it is not.
+func (o *orphans) mayGiveBack(s *source, id string) bool {
+	key := streamID{s.stream, id}
+	if o.losses[key] == maxGiveBacks {
+		o.losses[key]++
+		s.log.Warn("message never arrives, and is left to VISIBILITY", "id", id)
+	}
+	return o.losses[key] < maxGiveBacks
 }

@@ -119,7 +119,7 @@ func (w *worker) send(ctx context.Context, l *link, batch []*delivery, refill []
 		}
 	}
 	if refills {
-		w.orphans.noteRead(replies[len(parts)].Err())
+		w.orphans.noteRead(replies[len(parts)].Result())
 		w.start(replies[len(parts)].Val())
 	}
 	return rest, failure

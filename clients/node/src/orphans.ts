@@ -1,24 +1,37 @@
+import type { Delivery } from "./delivery";
 import type { Group } from "./group";
 import type { Retrier } from "./link";
 import type { State } from "./state";
 
 const PAGE = 1000;
 const RECHECK_MS = 1000; // by then a broken read is no longer blocked at the server
+const MAX_GIVE_BACKS = 3; // a message that the network cannot carry would be read first for ever, and block all others
+const MAX_LOSSES = 10_000; // messages that went to other workers stay in the map until it has this size
 
 /** A waiting retry has no receipt. */
 type Row = [id: Buffer, consumer: Buffer, idle: number, deliveries: number, receipt?: Buffer | null];
+
+function keyOf(group: Group, id: string): string {
+  return `${id} ${group.stream}`;
+}
 
 /** Gives back, uncounted, the messages that the server delivered in a reply that was lost. */
 export class Orphans {
   #searchAt = Infinity;
   #recheckAt = Infinity;
   #warned = false;
+  readonly #losses = new Map<string, number>(); // the lost replies of each message since it last arrived
 
   constructor(private readonly state: State) {}
 
   /** A search must come before the next read. */
   get due(): boolean {
     return performance.now() >= this.#searchAt;
+  }
+
+  arrived(batch: Delivery[]): void {
+    if (!this.#losses.size) return;
+    for (const { group, id } of batch) this.#losses.delete(keyOf(group, id));
   }
 
   readFailed(): void {
@@ -28,6 +41,7 @@ export class Orphans {
 
   /** No read may be in flight, because its messages would look like orphans. */
   async search(server: Retrier): Promise<void> {
+    if (this.#losses.size > MAX_LOSSES) this.#losses.clear();
     for (const group of this.state.groups) {
       try {
         await this.#searchGroup(server, group);
@@ -51,11 +65,25 @@ export class Orphans {
     while (start) {
       const rows = (await server.call(...head, start, "+", PAGE, consumer, "WITHRECEIPTS")) as Row[];
       const running = rows.flatMap(([id, , , , receipt]) => (receipt ? [[String(id), String(receipt)]] : []));
-      orphans.push(...running.filter((pair) => !known.has(pair.join(" "))));
+      orphans.push(...running.filter((pair) => !known.has(pair.join(" ")) && this.#mayGiveBack(group, pair[0])));
       start = rows.length === PAGE ? `(${String(rows[PAGE - 1][0])}` : "";
     }
     if (!orphans.length) return;
     await server.call("XDELIVERY", ...group.where, "SILENT", "IDS", orphans.length, ...orphans.flat());
+    for (const [id] of orphans) this.#countLoss(keyOf(group, id));
     group.log("info", "gave back messages whose reply was lost", { count: orphans.length });
+  }
+
+  #mayGiveBack(group: Group, id: string): boolean {
+    const losses = this.#losses.get(keyOf(group, id)) ?? 0;
+    if (losses === MAX_GIVE_BACKS) {
+      this.#countLoss(keyOf(group, id)); // warns only once
+      group.log("warn", "message never arrives, and is left to VISIBILITY", { id });
+    }
+    return losses < MAX_GIVE_BACKS;
+  }
+
+  #countLoss(key: string): void {
+    this.#losses.set(key, (this.#losses.get(key) ?? 0) + 1);
   }
 }

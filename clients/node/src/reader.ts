@@ -72,6 +72,7 @@ export class Reader {
     for (const group of state.groups) await group.maintain(this.#server);
     if (this.#orphans.due) return this.#orphans.search(this.#server);
     const batch = await this.#read(groups, count);
+    this.#orphans.arrived(batch);
     for (const delivery of batch) state.admit(delivery);
     await this.#start(batch);
     if (batch.length || !state.settings.untilEmpty) return;

@@ -16,6 +16,8 @@ type badLink struct {
 	open    atomic.Int64 // the number of connections
 	drops   atomic.Int64 // an increment silences the present connections for good
 	cut     atomic.Bool  // all connections are silent, new ones too
+
+	breaks atomic.Pointer[func([]byte) bool] // reports whether a connection ends in place of these bytes
 }
 
 func startBadLink(t *testing.T, serverAddr string, perByte time.Duration) *badLink {
@@ -48,6 +50,9 @@ func (l *badLink) carry(to, from net.Conn, drops int64) {
 	for {
 		n, err := from.Read(buffer)
 		if err != nil {
+			return
+		}
+		if breaks := l.breaks.Load(); breaks != nil && (*breaks)(buffer[:n]) {
 			return
 		}
 		silent = silent || l.cut.Load() || l.drops.Load() != drops

@@ -51,6 +51,8 @@ var workerScenes = [][]struct {
 	{
 		{"late success", (*workerScene).lateSuccess, libraryKinds},
 		{"late success at a stop", (*workerScene).lateSuccessAtStop, libraryKinds},
+		{"never arrives", (*workerScene).neverArrives, workerKinds},
+		{"arrives at last", (*workerScene).arrivesAtLast, libraryKinds},
 	},
 	{
 		{"stuck at a stop", (*workerScene).stuckAtStop, libraryKinds},

@@ -2,6 +2,7 @@
 
 import math
 import time
+from collections import Counter
 from collections.abc import Iterator
 from logging import INFO, WARNING
 from typing import Any
@@ -10,10 +11,12 @@ from redis import ResponseError
 
 from ._group import Group
 from ._link import Retrier, code
-from ._state import State
+from ._state import Delivery, State
 
 _PAGE = 1000
 _RECHECK = 1  # seconds for which a broken read may stay blocked at the server, and take more messages
+_MAX_GIVE_BACKS = 3  # a message that the network cannot carry would be read first for ever, and block all others
+_MAX_LOSSES = 10_000  # messages that went to other workers stay in the counter until it has this size
 
 
 class Orphans:
@@ -22,6 +25,12 @@ class Orphans:
     def __init__(self, state: State) -> None:
         self._state = state
         self._due: list[float] = []  # the times of the searches that are owed
+        self._losses: Counter[tuple[Group, str]] = Counter()  # the lost replies of each message since it last arrived
+
+    def arrived(self, batch: list[Delivery]) -> None:
+        if self._losses:
+            for delivery in batch:
+                self._losses.pop((delivery.group, delivery.id), None)
 
     def observe_read(self, error: Exception | None, failures: int) -> None:
         if error:
@@ -34,6 +43,8 @@ class Orphans:
             self._due = self._due[1:]
 
     def _search(self, server: Retrier) -> None:
+        if len(self._losses) > _MAX_LOSSES:
+            self._losses.clear()
         try:
             for group in self._state.groups.values():
                 if count := self._give_back(server, group):
@@ -50,11 +61,18 @@ class Orphans:
         for rows in self._pages(server, group):
             # A waiting retry has no receipt.
             running = [(row[0], row[4]) for row in rows if row[4]]
-            if orphans := [pair for pair in running if pair not in known]:
+            if orphans := [pair for pair in running if pair not in known and self._may_give_back(group, pair[0])]:
                 words = [word for pair in orphans for word in pair]
                 replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
                 count += sum(map(bool, replies))
+                self._losses.update((group, id) for id, _ in orphans)
         return count
+
+    def _may_give_back(self, group: Group, id: str) -> bool:
+        if self._losses[group, id] == _MAX_GIVE_BACKS:
+            self._losses[group, id] += 1  # warns only once
+            group.log(WARNING, "message never arrives, and is left to VISIBILITY", id=id)
+        return self._losses[group, id] < _MAX_GIVE_BACKS
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
         head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due

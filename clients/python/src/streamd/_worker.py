@@ -130,6 +130,7 @@ class Worker:
         asked_at = time.monotonic()
         reply = reads.call(*head, "BLOCK", block_ms, "WITHRECEIPTS", "STREAMS", *streams, *">" * len(streams))
         batch = [Delivery(state.groups[name], entry, asked_at) for name, entries in reply or [] for entry in entries]
+        self._orphans.arrived(batch)
         state.admit(batch)
         if state.stopping:
             for delivery in batch:
