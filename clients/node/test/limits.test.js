@@ -75,12 +75,17 @@ scene("limits: a long job without a timeout is logged once", async (queue) => {
   let running = 0;
   const handle = async () => {
     running++;
-    if (running === jobs.length) performance.now = () => now() + 900e3; // it stays, because a clock never goes back
+    if (running === jobs.length) performance.now = () => now() + 900e3;
     while (running < jobs.length) await sleep(5);
     await until(() => lines.length);
     await sleep(200);
   };
   const warn = (line) => line.startsWith("job has run for 15 minutes") && lines.push(line);
-  await drain(queue, router(...jobs.map((job) => job.handle(handle))), { concurrency: 2, logger: { ...logger, warn } });
+  const handler = router(...jobs.map((job) => job.handle(handle)));
+  try {
+    await drain(queue, handler, { concurrency: 2, logger: { ...logger, warn } });
+  } finally {
+    Reflect.deleteProperty(performance, "now"); // uncovers the method of its class
+  }
   match(lines.join("\n"), /^.* job=hung$/);
 });
