@@ -165,7 +165,7 @@ func (l *link) watching(dial dialer, silence time.Duration) dialer {
 			return nil, err
 		}
 		l.server.Store(fmt.Sprint(conn.RemoteAddr()))
-		return &watchedConn{conn, silence}, nil
+		return &watchedConn{Conn: conn, silence: silence}, nil
 	}
 }
 
@@ -173,14 +173,19 @@ func (l *link) watching(dial dialer, silence time.Duration) dialer {
 type watchedConn struct {
 	net.Conn
 	silence time.Duration
+	waiting atomic.Bool // a request lacks its reply, or a part of it
 }
 
 func (c *watchedConn) Read(p []byte) (int, error) {
 	_ = c.SetReadDeadline(time.Now().Add(c.silence)) // some tunnels have no deadlines
-	return c.Conn.Read(p)
+	c.waiting.Store(true)
+	n, err := c.Conn.Read(p)
+	c.waiting.Store(err != nil)
+	return n, err
 }
 
 func (c *watchedConn) Write(p []byte) (written int, err error) {
+	c.waiting.Store(true)
 	for piece := range slices.Chunk(p, 64<<10) {
 		_ = c.SetWriteDeadline(time.Now().Add(c.silence))
 		n, err := c.Conn.Write(piece)
@@ -190,4 +195,22 @@ func (c *watchedConn) Write(p []byte) (written int, err error) {
 		}
 	}
 	return written, nil
+}
+
+// Close discards an unanswered request. The kernel would else send it after an outage, and a read
+// would then take messages that nobody receives.
+func (c *watchedConn) Close() error {
+	if c.waiting.Load() {
+		discardAtClose(c.Conn)
+	}
+	return c.Conn.Close()
+}
+
+func discardAtClose(conn net.Conn) {
+	switch c := conn.(type) {
+	case interface{ SetLinger(seconds int) error }:
+		_ = c.SetLinger(0) // a closed socket has nothing to discard
+	case interface{ NetConn() net.Conn }: // TLS
+		discardAtClose(c.NetConn())
+	}
 }

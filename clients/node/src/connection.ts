@@ -118,7 +118,18 @@ export class Connection {
       if (now.read > last.read || last === start) left = timeout + (now.sent - last.sent) / SLOWEST_UPLOAD;
       last = now;
       left -= WATCH_MS;
-      if (left < 0) this.close(new Error(`no reply within ${timeout} ms`));
+      if (left >= 0) return;
+      this.#discardUnsent();
+      this.close(new Error(`no reply within ${timeout} ms`));
     }, WATCH_MS);
+  }
+
+  /** The kernel would else send a closed connection's read after an outage, and nobody would get its messages. */
+  #discardUnsent(): void {
+    try {
+      if (this.#redis.status === "ready") this.#redis.stream.resetAndDestroy();
+    } catch {
+      // Node resets only plain TCP connections.
+    }
   }
 }

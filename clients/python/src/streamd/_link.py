@@ -3,7 +3,9 @@
 import itertools
 import math
 import random
+import socket
 import ssl
+import struct
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -67,6 +69,12 @@ def _is_refusal(error: BaseException) -> bool:
     return isinstance(error, redis.BusyLoadingError | redis.AuthenticationError) or "max number of" in str(error)
 
 
+def _discard_at_close(sock: socket.socket) -> None:
+    """The kernel would else send a closed connection's read after an outage, and nobody would get its messages."""
+    with suppress(OSError):  # the read reports a broken socket
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+
+
 class Link:
     """A connection to each leader that one thread uses."""
 
@@ -101,6 +109,8 @@ class Link:
             stream = _stream_of(commands[0])
             connection = self._connected(stream, deadline) if deadline < math.inf else self._connection(stream, timeout)
             connection.send_packed_command(chunks())
+            if commands[0][0] == "XREADGROUP":  # in advance, because redis-py closes the socket at a timeout
+                _discard_at_close(connection._sock)
             if timeout < connection.socket_timeout and not connection.can_read(timeout):
                 raise redis.TimeoutError(f"no reply within {timeout} seconds")
             for _ in commands:
