@@ -16,7 +16,7 @@ import (
 // addChanged adds the jobs a, b and c through middleware, and returns their keys as they were sent.
 func addChanged(ctx context.Context, changes ...func([]queue.Fields)) (keys string, err error) {
 	fake := queue.NewFakeClient()
-	defer fake.Close()
+	defer func() { _ = fake.Close() }()
 	q := queue.New(fake, "s").WithMiddleware(func(next queue.AddFunc) queue.AddFunc {
 		return func(ctx context.Context, a *queue.Addition) ([]string, error) {
 			messages := slices.Clone(a.Messages)
