@@ -66,7 +66,7 @@ func (b *backPressure) awaitsMemory(c *call, err error) bool {
 		return false
 	}
 	moves := b.spill.Active() && b.spill.MakeRoom()
-	if fragmented && !moves && b.shedding.pages.spareBytes() == 0 {
+	if fragmented && !moves { // holes must not delete history
 		return false
 	}
 	returns := moves || b.memory.AwaitsReaders() || b.memory.SnapshotFills(b.clock.uptime)

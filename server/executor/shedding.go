@@ -33,7 +33,6 @@ type shedding struct {
 	surveys    map[shortage]*spareSurvey
 	early      earlyDeletions
 	disk       diskShedding
-	pages      pageShedding
 }
 
 // shortage says which spare data has to go.
@@ -55,7 +54,6 @@ func (s *shedding) review(saving bool) {
 	memwatch.NoteKeep(s.memory, s.active && !s.spill.Spills())
 	s.early.log(s.timed.clock.uptime)
 	s.disk.review(saving)
-	s.pages.review(s, saving)
 	s.behind = s.active
 }
 
@@ -104,10 +102,6 @@ func (s *shedding) run(refuses bool) (more bool) {
 		if due := s.disk.payment.Due(); survey == nil && due > 0 {
 			survey, largest = s.disk.choose()
 			bytes = min(bytes, due)
-		}
-		if due := s.pages.dueBytes(s.memory); survey == nil && due > 0 {
-			bytes = min(bytes, due)
-			survey, largest = s.pages.choose(s.timed, bytes)
 		}
 		if survey == nil {
 			return false

@@ -64,23 +64,6 @@ func (p *pageWatch) maxBytes(used int64) int64 {
 	return bytes
 }
 
-// expected returns what a collection leaves occupied if deletions have made no holes.
-func (p *pageWatch) expected(used int64) int64 { return p.occupied - max(p.collected-used, 0) }
-
-// PagesRoom reports whether the pages take over half of the limit, and whether they are still well
-// below their bound.
-func PagesRoom(w *Watch) (near, roomy bool) {
-	return w.pages.near, room.PagesDrained(w.pages.limit, w.pages.occupied)
-}
-
-// LacksPages reports whether the pages bound finished entries, and more of those have to go until
-// another collection is worth its time.
-func LacksPages(w *Watch) bool {
-	p := &w.pages
-	return room.Decide(room.Finished, PagesStage(w), room.Pages, room.Plain) == room.Bounded &&
-		p.expected(w.Used()) > p.maxBytes(w.Used())-2*room.RecordPageBytes(p.limit)
-}
-
 // NoteKeep says whether finished entries go early from the stage room.Crowded on.
 func NoteKeep(w *Watch, sheds bool) {
 	w.pages.keptAt = 0
@@ -101,7 +84,7 @@ func (p *pageWatch) full(used int64) bool {
 	switch {
 	case fits():
 	case p.fullAt > 0:
-		mayFit := p.expected(used) <= p.maxBytes(used)
+		mayFit := p.occupied-max(p.collected-used, 0) <= p.maxBytes(used)
 		grown := used-p.collected > room.RecordPageBytes(p.limit)/4 // perhaps into holes
 		return !mayFit && !grown || !p.throttle.Retry(collector.Collect, fits)
 	case p.occupied > p.maxBytes(used) && !p.throttle.Retry(collector.Collect, fits):

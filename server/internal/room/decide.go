@@ -127,8 +127,6 @@ func ownWork(w Work, s Stage, l Limit) Verdict {
 		bounds, stops = r.diskBounds, r.diskStops
 	}
 	switch {
-	case l == Pages && w == Finished && s >= Full: // they stop growing
-		return Bounded
 	case l == Pages: // holes must not delete history
 	case s >= stops:
 		return Stops

@@ -15,13 +15,13 @@ func PageBytes(limit int64, regrows bool) int64 {
 }
 
 // KeptPageBytes takes the place of PageBytes, if it is more, while KEEP ends the growth of the data
-// at a size that lies `distance` bytes ahead. The data may grow to it if the process can live there
-// at all, so that holes cost no history.
+// at a size that lies `distance` bytes ahead. Short of that size, a drained queue would never take a
+// job again, so the data may grow to it if the process can live there at all.
 func KeptPageBytes(limit, distance int64) int64 {
 	if -distance > RecordPageBytes(limit) { // KEEP has not ended it
 		return 0
 	}
-	return limit - limit/100*jobPercent - max(distance, -distance)
+	return limit - max(distance, -distance)
 }
 
 // PagesDrained reports whether so few pages are occupied that the former size of the data says

@@ -120,15 +120,25 @@ func addAndFinish(t *testing.T, c *leaderClient, jobs int) {
 	}
 }
 
-// Beside the smaller cache, the history reaches the stage crowded with 94 % of the pages occupied.
-// Beside the larger one it never could.
+// The history reaches the size at which KEEP gives way only with 94 % of the pages occupied.
 func TestDrainedQueueAmongHolesTakesJobs(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
-	for _, cached := range []int{145_000, 175_000} {
-		t.Run(fmt.Sprint(cached), func(t *testing.T) {
-			addAndFinish(t, keptQueueAmongHoles(t, cached), 20_000)
-		})
+	addAndFinish(t, keptQueueAmongHoles(t, 145_000), 12_000)
+}
+
+// That size would not fit into the container. The test follows the advice of the finding.
+func TestHistoryAmongHolesRefusesProducers(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	c := keptQueueAmongHoles(t, 175_000)
+	added := 0
+	for c.Do("XADD", "jobs", "*", "f", strings.Repeat("v", holesJobBytes)).Err() == nil {
+		c.Do("XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "jobs", ">")
+		added++
 	}
+	c.WantText("shorten their KEEP", "INFO checks")
+	c.Want(fmt.Sprint(":", added), "XLEN", "jobs")
+	c.RunLines("XCFGSET jobs KEEP 1s")
+	addAndFinish(t, c, added)
 }
 
 func TestBacklogAmongHolesLeavesTheHistory(t *testing.T) {
