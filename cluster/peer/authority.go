@@ -196,6 +196,11 @@ func (a *Authority) writePair(dir, certFile string, cert []byte, keyFile string,
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+	if a.renews {
+		if err := a.checkRenewal(filepath.Join(dir, certFile), cert); err != nil {
+			return err
+		}
+	}
 	if err := a.write(filepath.Join(dir, keyFile), key); err != nil {
 		return err
 	}

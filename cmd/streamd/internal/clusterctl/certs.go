@@ -119,11 +119,8 @@ func (c *Certs) Make(dir, name string, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("authority in %s: %w", dir, err)
 	}
-	names := authority.Clusters(dir)
-	if c.Renew && name != "" && !slices.Contains(names, name) {
-		return cli.Usagef("%s has no certificates of the cluster %s", dir, name)
-	}
 	if name == "" && len(c.Nodes) > 0 {
+		names := authority.Clusters(dir)
 		if len(names) > 1 {
 			return cli.Usagef("%s has certificates of the clusters %s: choose one with --cluster",
 				dir, strings.Join(names, ", "))

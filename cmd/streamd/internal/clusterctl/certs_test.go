@@ -31,9 +31,17 @@ func TestRenew(t *testing.T) {
 			t.Errorf("%s should change: %v; %v", file, changes, err)
 		}
 	}
-	mistyped := Certs{Nodes: []string{"aa"}, Renew: true}
-	if mistyped.Make(dir, "", now) == nil || renewal.Make(dir, "order", now) == nil {
-		t.Error("an unknown node or cluster was renewed")
+	keys := read("a.key") + read("server.key")
+	for _, slip := range []Certs{
+		{Nodes: []string{"aa"}}, {Nodes: []string{"server"}}, {Hosts: []string{"127.0.0.1"}}, {Clients: []string{"a"}},
+	} {
+		slip.Renew = true
+		if slip.Make(dir, "", now) == nil {
+			t.Errorf("%+v was renewed", slip)
+		}
+	}
+	if renewal.Make(dir, "order", now) == nil || read("a.key")+read("server.key") != keys {
+		t.Error("a slip has replaced a key")
 	}
 	files, err := peer.OpenTLS(in("a.crt"), in("a.key"), in(AuthorityCert))
 	if err != nil {
