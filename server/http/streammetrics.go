@@ -336,7 +336,7 @@ func streamMetrics() []metric[*streamSummary] {
 			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return float64(g.RunningMS) / 1000, true })},
 		{"streamd_group_failing", gauge, "1 if over 90 % of at least 20 recent deliveries have failed. None for other groups.",
 			ofGroup, eachGroup(func(g *streams.GroupFigures) (float64, bool) { return 1, g.Failing })},
-		{"streamd_group_trouble", gauge, "1 for each trouble of XQUEUES that a group has. None for other troubles.",
+		{"streamd_group_trouble", gauge, "1 for each trouble of XQUEUES that a group has. no-consumers counts only if it has none at all.",
 			[]string{"db", "stream", "group", "trouble"}, readTroubles},
 		{
 			"streamd_group_consumers",

@@ -4,7 +4,8 @@ package health
 const DirectoryLost = "the data directory was emptied, unmounted or replaced"
 
 func checkDirectory(s *server, found report) {
-	if s.env.MissingFile == "" {
+	persists := s.Settings.AppendOnly() || len(s.Settings.SavePoints()) > 0
+	if s.env.MissingFile == "" || !persists {
 		return
 	}
 	rescue := "save the data with `redis-cli --rdb dump.rdb`, and only then restart on a directory with just that file"

@@ -61,7 +61,10 @@ func checkReady(s *server, found report) {
 	if t := s.Topology.Load(); t != nil && t.Healthy && !t.Covered() {
 		return // checkQuorum reports this once for all nodes
 	}
-	if why := s.Unready(); why != "" {
+	switch why := s.Unready(); {
+	case strings.Contains(why, DirectoryLost) && s.env.MissingFile == "":
+		found(why, "if you have put the original directory back, restart the server")
+	case why != "":
 		found(why, "if `streamd ping` keeps saying so, read the end of the server's log")
 	}
 }
@@ -135,7 +138,7 @@ func checkData(s *server, found report) {
 	if n := s.NumOnHold(); n > 0 {
 		found(fmt.Sprintf("keys are on hold after a panic: %d", n), "`XHOLD LIST` names them")
 	}
-	if err := s.Host.LogStatus().LastSaveErr; err != nil && s.env.MissingFile == "" {
+	if err := s.Host.LogStatus().LastSaveErr; err != nil && s.env.MissingFile == "" && !strings.Contains(s.Unready(), DirectoryLost) {
 		found("the last snapshot failed: "+err.Error(), "remove the cause, and send `BGSAVE`")
 	}
 }
@@ -176,7 +179,7 @@ func checkCertificates(s *server, found report) {
 	if names := s.env.UntrustedNodes; names != "" {
 		found("it would refuse the certificate of "+names+": another authority or cluster",
 			"restart no node. Where the cluster-tls files have changed, put the former ones back, or those of "+
-				"`streamd cluster certs --renew --dir DIR NODE`, where DIR has the cluster's ca.key and ca.crt. "+
+				"`streamd cluster certs --renew --dir DIR NODE`, where DIR has the cluster's ca.key. Copy its ca.crt too. "+
 				"To change the authority, put both into cluster-tls-ca-file on all nodes")
 	}
 }

@@ -34,6 +34,9 @@ func (w *Watch) load() *failure {
 	w.users = nil
 	next, err := w.Read()
 	if err != nil {
+		if w.next != nil { // a typo must not hide an edited aclfile
+			w.users, _ = session.ConfiguredUsers(w.Commands, w.next)
+		}
 		return fileFailure(cmp.Or(w.Node.Settings.File(), "the configuration"), err)
 	}
 	w.next = next

@@ -25,11 +25,11 @@ type Watch struct {
 	Read     func() (*settings.Settings, error)
 	Lowered  []settings.Pair // the values that the start has fitted to the limit of open files
 
-	aclFile string   // of the running server
-	paths   []string // the files that a start loads
-	stamps  []stamp  // of paths, from before they were last read
-	next    *settings.Settings
-	users   session.UserSet // of next; nil if these or next cannot be read
+	aclFile string             // of the running server
+	paths   []string           // the files that a start loads
+	stamps  []stamp            // of paths, from before they were last read
+	next    *settings.Settings // the last that could be read
+	users   session.UserSet    // of next; nil if these cannot be read
 
 	failure     *failure // nil if a start would accept the files
 	failedSince time.Time
@@ -77,7 +77,7 @@ func (w *Watch) update(now time.Time) {
 		result.Failure = facts.Finding{Problem: "the next start would fail: " + f.problem, Advice: f.advice}
 	}
 	if w.users != nil {
-		result.Notices = w.compare()
+		result.Notices = append(result.Notices, w.compare()...)
 	}
 	w.Lock.Lock()
 	before := w.Node.NextStart.Failure

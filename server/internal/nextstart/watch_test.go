@@ -120,6 +120,13 @@ func TestWrongFiles(t *testing.T) {
 	}
 }
 
+func TestTypoHidesNoUsers(t *testing.T) {
+	f := newFixture(t).start("aclfile acl")
+	f.write("conf", "aclfile acl\ntypo")
+	f.write("acl", "user app on")
+	f.after(0, "aclfile differ in 1 user app")
+}
+
 func TestDeletedConfigurationIsNoFinding(t *testing.T) {
 	f := newFixture(t).start("timeout 5")
 	f.must(os.Remove("conf"))

@@ -94,3 +94,25 @@ func TestDirectoryComesBack(t *testing.T) {
 	p.Restart()
 	p.Client().Want(":2", "EXISTS", "meanwhile", "jobs")
 }
+
+func TestDirectoryComesBackAfterTheLogFailed(t *testing.T) {
+	suite.Long(t, "the server looks at its directory once a second")
+	t.Parallel()
+	p := startFilled(t)
+	dir := p.GivenDir()
+	kit.Equal(t, "the error", os.Rename(dir, dir+".old"), nil)
+	failLog(t, p)
+	kit.Equal(t, "the error", os.Rename(dir+".old", dir), nil)
+	p.Eventually("back, restart the server", "INFO", "checks")
+	p.Restart()
+	p.Client().Want(":1", "XLEN", "jobs")
+}
+
+func TestServerWithoutPersistenceNeedsNoDirectory(t *testing.T) {
+	suite.Long(t, "the server looks at its directory once a second")
+	t.Parallel()
+	p := kit.StartStreamd(t, kit.Binary, "--appendonly", "no", "--save", "")
+	kit.Equal(t, "the error", os.RemoveAll(p.GivenDir()), nil)
+	p.InLog("emptied")
+	p.ToolSays(0, "no findings", "status", "--check")
+}
