@@ -26,6 +26,7 @@ type orphans struct {
 	failedAt time.Time        // of the last read that failed; zero: no search is owed
 	searched bool             // once since then
 	losses   map[streamID]int // the lost replies of each message since it last arrived
+	singles  int              // reads that take one message, so that a large one does not take the others with it
 }
 
 type streamID struct{ stream, id string }
@@ -35,6 +36,9 @@ func (o *orphans) noteRead(reply any, err error) {
 	if err != nil && o.w.retryable(err) {
 		o.failedAt = time.Now()
 		o.searched = false
+	}
+	if err == nil && o.singles > 0 {
+		o.singles--
 	}
 	if len(o.losses) == 0 {
 		return
@@ -53,7 +57,7 @@ func (o *orphans) beginRefill() bool {
 	if !o.mu.TryLock() {
 		return false
 	}
-	if !o.failedAt.IsZero() {
+	if !o.failedAt.IsZero() || o.singles > 0 {
 		o.mu.Unlock()
 		return false
 	}
@@ -68,6 +72,7 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 		if err := o.search(ctx, l); err != nil {
 			return err
 		}
+		o.limit(command)
 		reply, err = l.once(ctx, command...)
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -75,6 +80,15 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 		return err
 	})
 	return reply, err
+}
+
+// limit lowers the count in the result of readCommand.
+func (o *orphans) limit(command []any) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.singles > 0 {
+		command[maxCountAt] = 1
+	}
 }
 
 // search looks for orphans right after a failure, and again after orphanWait. It returns only
@@ -140,7 +154,11 @@ func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[st
 		return err
 	}
 	for _, d := range found {
-		o.losses[streamID{s.stream, d.id}]++
+		key := streamID{s.stream, d.id}
+		o.losses[key]++
+		if o.losses[key] > 1 {
+			o.singles++
+		}
 	}
 	s.log.Info("gave back messages whose reply was lost", "count", len(found))
 	return nil

@@ -2,8 +2,10 @@ import type { Delivery } from "./delivery";
 import type { Group } from "./group";
 import type { Retrier } from "./link";
 import type { State } from "./state";
+import type { Command } from "./values";
 
 const PAGE = 1000;
+const MAXCOUNT_AT = 5; // the index of the count in a read
 const RECHECK_MS = 1000; // by then a broken read is no longer blocked at the server
 const MAX_GIVE_BACKS = 3; // a message that the network cannot carry would be read first for ever, and block all others
 const MAX_LOSSES = 10_000; // messages that went to other workers stay in the map until it has this size
@@ -20,6 +22,8 @@ export class Orphans {
   #searchAt = Infinity;
   #recheckAt = Infinity;
   #warned = false;
+  #singles = 0; // reads that take one message, so that a large one does not take the others with it
+  #read?: Command; // the running one
   readonly #losses = new Map<string, number>(); // the lost replies of each message since it last arrived
 
   constructor(private readonly state: State) {}
@@ -29,7 +33,15 @@ export class Orphans {
     return performance.now() >= this.#searchAt;
   }
 
+  /** Lowers the count of a read, now and after each search before its retries. */
+  limit(read: Command): Command {
+    this.#read = read;
+    if (this.#singles) read[MAXCOUNT_AT] = 1;
+    return read;
+  }
+
   arrived(batch: Delivery[]): void {
+    if (this.#singles) this.#singles--;
     if (!this.#losses.size) return;
     for (const { group, id } of batch) this.#losses.delete(keyOf(group, id));
   }
@@ -70,6 +82,8 @@ export class Orphans {
     }
     if (!orphans.length) return;
     await server.call("XDELIVERY", ...group.where, "SILENT", "IDS", orphans.length, ...orphans.flat());
+    this.#singles += orphans.filter(([id]) => this.#losses.has(keyOf(group, id))).length;
+    if (this.#read) this.limit(this.#read);
     for (const [id] of orphans) this.#countLoss(keyOf(group, id));
     group.log("info", "gave back messages whose reply was lost", { count: orphans.length });
   }

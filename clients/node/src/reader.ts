@@ -4,7 +4,7 @@ import { types } from "node:util";
 import { Delivery, DONE, type Entry, GIVE_BACK } from "./delivery";
 import type { Group } from "./group";
 import type { Heartbeats } from "./heartbeat";
-import { type Link, Retrier } from "./link";
+import { isError, type Link, Retrier } from "./link";
 import { checkHandler, GENERATOR, type Handler } from "./message";
 import { aroundHandler } from "./middleware";
 import { Orphans } from "./orphans";
@@ -86,10 +86,12 @@ export class Reader {
     // A stop waits for the blocked read, because a closed connection could lose deliveries.
     const block = settings.untilEmpty || streams.length < settings.streams.length ? 50 : 500;
     const askedAt = performance.now();
-    const reply = await this.#reads.call(
+    const command = this.#orphans.limit([
       "XREADGROUP", "GROUP", settings.group, consumer, "MAXCOUNT", count, "MAXSIZE", READ_BYTES, "BLOCK", block,
       "WITHRECEIPTS", "STREAMS", ...streams, ...streams.map(() => ">"),
-    );
+    ]);
+    const [reply] = await this.#reads.pipeline([command]);
+    if (isError(reply)) throw reply;
     const batch: Delivery[] = [];
     for (const [stream, entries] of (reply ?? []) as [Buffer, Entry[]][]) {
       const group = groups[streams.indexOf(stream.toString())];

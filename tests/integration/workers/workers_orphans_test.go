@@ -19,19 +19,21 @@ func (s *workerScene) losing(name string, loses func(n int64) bool) *atomic.Int6
 	return &replies
 }
 
-// neverArrives has a message that the network cannot carry, ahead of two others.
+// neverArrives has a message that the network cannot carry, in one reply with two others.
 func (s *workerScene) neverArrives() {
 	replies := s.losing("large", func(int64) bool { return true })
-	s.open("a", "b")
-	s.add("large", "a", "b")
-	w := s.start("SLOTS=1")
-	kit.Until(s.t, "the other jobs", func() bool { return s.starts() == "a 1, b 1" || replies.Load() > 4 })
+	s.open("a")
+	s.add("large", "a", "a")
+	w := s.start("SLOTS=4")
+	kit.Until(s.t, "the other jobs", func() bool {
+		return s.starts() == "a 1, a 1" && strings.Contains(s.out.String(), "message never arrives") || replies.Load() > 4
+	})
 	if n := replies.Load(); n != 4 {
 		s.t.Fatalf("the message was delivered %d times, want 4", n)
 	}
 	s.awaitPending(1)
 	s.c.Want(":1", "XACK", s.stream, "g", "0-1")
-	s.finish(w, "a 1, b 1")
+	s.finish(w, "a 1, a 1")
 	kit.Equal(s.t, "warnings", strings.Count(s.out.String(), "message never arrives"), 1)
 }
 

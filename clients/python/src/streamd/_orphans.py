@@ -1,5 +1,6 @@
 """Gives back orphans: messages that the server has delivered in a reply that never arrived."""
 
+import dataclasses
 import math
 import time
 from collections import Counter
@@ -14,6 +15,7 @@ from ._link import Retrier, code
 from ._state import Delivery, State
 
 _PAGE = 1000
+_MAXCOUNT_AT = 5  # the index of the count in a read
 _RECHECK = 1  # seconds for which a broken read may stay blocked at the server, and take more messages
 _MAX_GIVE_BACKS = 3  # a message that the network cannot carry would be read first for ever, and block all others
 _MAX_LOSSES = 10_000  # messages that went to other workers stay in the counter until it has this size
@@ -26,6 +28,22 @@ class Orphans:
         self._state = state
         self._due: list[float] = []  # the times of the searches that are owed
         self._losses: Counter[tuple[Group, str]] = Counter()  # the lost replies of each message since it last arrived
+        self._singles = 0  # reads that take one message, so that a large one does not take the others with it
+
+    def read(self, server: Retrier, *words: Any) -> Any:
+        """Sends a read after the searches that are due, and repeats both until the server answers."""
+        command = list(words)
+
+        def prepare() -> None:
+            self.search_if_due(server)
+            if self._singles:
+                command[_MAXCOUNT_AT] = 1
+
+        (reply,) = dataclasses.replace(server, observe=self.observe_read, before_try=prepare).pipeline([command])
+        if isinstance(reply, Exception):
+            raise reply
+        self._singles = max(self._singles - 1, 0)
+        return reply
 
     def arrived(self, batch: list[Delivery]) -> None:
         if self._losses:
@@ -66,6 +84,7 @@ class Orphans:
                 replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
                 count += sum(map(bool, replies))
                 self._losses.update((group, id) for id, _ in orphans)
+                self._singles += sum(self._losses[group, id] > 1 for id, _ in orphans)
         return count
 
     def _may_give_back(self, group: Group, id: str) -> bool:

@@ -5,7 +5,6 @@ the deadlines and leads the stop, so neither depends on the network.
 """
 
 import asyncio
-import dataclasses
 import math
 import threading
 import time
@@ -101,9 +100,6 @@ class Worker:
     def _join_and_read(self, link: Link) -> None:
         state = self._state
         server = Retrier(link, lambda: state.stopping, state.observe, waits_for_memory=True)
-        reads = dataclasses.replace(
-            server, observe=self._orphans.observe_read, before_try=lambda: self._orphans.search_if_due(server)
-        )
         try:
             for group in state.groups.values():
                 group.join(server)
@@ -112,12 +108,12 @@ class Worker:
             host, port = link.address
             state.log(INFO, "worker started", server=f"{host}:{port}" if port else host)
             while not state.stopping:
-                self._read(server, reads)
+                self._read(server)
         except RedisError as error:
             if not server.retryable(error):  # else a stop has ended the retries
                 raise
 
-    def _read(self, server: Retrier, reads: Retrier) -> None:
+    def _read(self, server: Retrier) -> None:
         state = self._state
         streams, count = state.await_room()
         if not streams:
@@ -128,7 +124,8 @@ class Worker:
         block_ms = 50 if self._settings.until_empty or len(streams) < len(state.groups) else 500
         head = "XREADGROUP", "GROUP", self._settings.group, state.consumer, "MAXCOUNT", count, "MAXSIZE", _READ_BYTES
         asked_at = time.monotonic()
-        reply = reads.call(*head, "BLOCK", block_ms, "WITHRECEIPTS", "STREAMS", *streams, *">" * len(streams))
+        tail = "BLOCK", block_ms, "WITHRECEIPTS", "STREAMS", *streams, *">" * len(streams)
+        reply = self._orphans.read(server, *head, *tail)
         batch = [Delivery(state.groups[name], entry, asked_at) for name, entries in reply or [] for entry in entries]
         self._orphans.arrived(batch)
         state.admit(batch)
