@@ -29,14 +29,14 @@ func markOrigins(messages []Fields) origins {
 	return o
 }
 
-// indexOf returns the index that a message had in the call, or its place if it is built anew.
-func (o origins) indexOf(fields Fields, place int) int {
+// indexOf returns the index that a message had in the call, or -1 if it is built anew.
+func (o origins) indexOf(fields Fields) int {
 	for _, mark := range marks(fields) {
 		if i, ok := o[mark]; ok {
 			return i
 		}
 	}
-	return place
+	return -1
 }
 
 // follow returns the options of the call with their keys in the order of messages.
@@ -45,14 +45,18 @@ func (o origins) follow(messages []Fields, options addOptions) (addOptions, erro
 		return options, nil
 	}
 	keys := make([]messageKeys, len(messages))
+	claims := map[int]int{}
+	for _, fields := range messages {
+		claims[o.indexOf(fields)]++
+	}
 	found := map[int]bool{}
 	for place, fields := range messages {
-		i := o.indexOf(fields, place)
+		i := o.indexOf(fields)
+		if i < 0 || claims[i] > 1 { // one message may be the template of others
+			i = place
+		}
 		keys[place] = (*options.own)[i]
 		found[i] = true
-	}
-	if len(found) == 1 { // all are built from a part of one, so they keep their places
-		return options, nil
 	}
 	if len(found) < len(messages) {
 		return options, errors.New("middleware must pass on each job with a key once, and a rebuilt one in its place")

@@ -26,6 +26,8 @@ export class Attempt {
   constructor(
     readonly number: number,
     readonly lastOfGroup: boolean,
+    /** The name as it was delivered. */
+    readonly job?: string,
   ) {}
 
   /** A failure makes a dead letter. */

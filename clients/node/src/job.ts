@@ -1,13 +1,16 @@
 // Named jobs. The field `job` has the name, and the field `data` the payload as JSON.
 import type { Limits } from "./attempt";
-import { BATCH, Batch, KEYS } from "./keyed";
+import { Batch } from "./batch";
+import { KEYS } from "./keyed";
 import { checkKeys, type Keys, withKeys } from "./keys";
 import { applyLimits, checkHandler, type Handler, Message, payloadOf, Route } from "./message";
 import type { AddManyOptions, AddOptions, ScheduleOptions } from "./options";
 import { checkAddNames, checkLimits, checkNames } from "./options";
-import type { Queue } from "./queue";
+import { Queue } from "./queue";
 import { exactJSON, isSchema, type StandardSchema, validate } from "./schema";
 import { type Fields, jsonFields, nonempty } from "./values";
+
+const OWN_ADD_MANY = Reflect.get(Queue.prototype, "addMany");
 
 /** A queue, whatever the type of its own payloads. */
 type AnyQueue = Pick<Queue, "add" | "addMany" | "schedule">;
@@ -63,9 +66,8 @@ export class Job<Input = unknown, Output = Input> {
     if (!keys) return queue.addMany(await Promise.all([...payloads].map((payload) => this.encode(payload))), options);
     const jobs = await Promise.all([...payloads].map((payload) => this.#encodeWithKeys(keys, payload)));
     const messages = jobs.map(([fields, own]) => ({ ...fields, [KEYS]: own }));
-    checkAddNames(options ?? {});
-    const carrying = { ...options, [BATCH]: new Batch([...messages]) };
-    return queue.addMany(messages, carrying);
+    if (queue.addMany === OWN_ADD_MANY) return queue.addMany(messages, options);
+    return new Batch(Reflect.get(queue, "stream"), this.name, messages).run(() => queue.addMany(messages, options));
   }
 
   /** Makes or replaces a schedule, and returns the time of its next job. */

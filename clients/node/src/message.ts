@@ -110,7 +110,7 @@ export class Message<T = unknown> {
   ) {
     this.#words = words;
     this.fields = pairs(words);
-    this[ATTEMPT] = new Sealed(new Attempt(attempt, lastAttempt));
+    this[ATTEMPT] = new Sealed(new Attempt(attempt, lastAttempt, this.fields.job));
   }
 
   /** The name of the job, or "" if the message has none. */
@@ -167,6 +167,7 @@ export function attemptOf(m: Message): Attempt {
 export function applyLimits(m: Message, job: string, limits: Limits): void {
   if (!(m[ATTEMPT] instanceof Sealed)) return; // a unit test has passed an object of its own
   const attempt = attemptOf(m);
+  if (!(m instanceof Message) && (attempt.job ?? job) !== job) return; // a copy that was made into another job
   attempt.limits = limits;
   Reflect.set(m, "lastAttempt", attempt.last); // an assignment would throw if the message is frozen
   if (limits.attempts) attempt.group?.warnOfCeiling(job, limits.attempts);

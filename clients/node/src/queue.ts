@@ -1,7 +1,8 @@
+import { findKeys, outsideBatch } from "./batch";
 import { Call, UnavailableError } from "./call";
 import { CANCEL_SCRIPT } from "./cancel";
 import { FakeClient } from "./fake";
-import { Batch, copyForMiddleware, type Keyed, KEYS, optionsFor, restoreKeys } from "./keyed";
+import { copyForMiddleware, type Keyed, KEYS, optionsFor, restoreKeys } from "./keyed";
 import { code, isError, Link } from "./link";
 import type { Handler } from "./message";
 import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware";
@@ -56,7 +57,8 @@ export class Queue<T = unknown> {
 
   /** Adds a message once, and returns its id. If the call gives up, the message may exist. */
   async add(fields: Fields, options: AddOptions = {}): Promise<string> {
-    options = optionsFor(fields, options); // an overridden addMany may add its jobs one by one
+    const [keyed] = findKeys(this.stream, [fields], false); // an overridden addMany may add its jobs one by one
+    options = optionsFor(keyed, options);
     const words = addWords(options);
     const key = options.idempotencyKey ?? "";
     if (key !== "") nonempty("idempotencyKey", key);
@@ -85,7 +87,7 @@ export class Queue<T = unknown> {
       return { key: keys?.idempotencyKey, head: keys ? addWords({ ...keys, delay, ttl }) : shared, words };
     };
     const call = this.#call("add", options);
-    const keyed = Batch.rekeyed(options, [...messages], true);
+    const keyed = findKeys(this.stream, [...messages], true);
     return this.#adding(keyed, encode, (entries) => this.#addBatches(call, entries));
   }
 
@@ -148,7 +150,7 @@ export class Queue<T = unknown> {
       }
       return add(restoreKeys(messages, addition.messages).map(encode));
     });
-    return wrapped({ stream: this.stream, messages: messages.map(copyForMiddleware) });
+    return outsideBatch(() => wrapped({ stream: this.stream, messages: messages.map(copyForMiddleware) }));
   }
 
   async #addBatches(call: Call, entries: Entry[]): Promise<string[]> {

@@ -50,6 +50,20 @@ test("copies: an overridden addMany sees jobs with keys", async () => {
   equal(keys(fake), "321456");
 });
 
+test("copies: an override rebuilds its jobs", async () => {
+  async function through(change) {
+    const fake = new FakeClient();
+    const queue = new Queue(fake, "s");
+    queue.addMany = (all) => Queue.prototype.addMany.call(queue, change(all));
+    await index.addMany(queue, [1, 2, 3]);
+    return keys(fake);
+  }
+  equal(await through((all) => all.map(() => seal(all[0])).map((m) => ({ ...m, job: "j" }))), "123");
+  equal(await through((all) => [all[0], { job: "j", data: "packed" }, all[2]]), "123");
+  equal(await through((all) => all.map((m) => ({ body: JSON.stringify(m) }))), "123");
+  await rejects(through(() => [{ job: "j", data: "packed" }]), /in one call/);
+});
+
 scene("copies: limits", async (queue) => {
   const job = new Job("j").with({ attempts: 1 });
   const copiers = [(m) => ({ ...m }), (m) => ({ ...m, name: m.name }), (m) => Object.create(m)];

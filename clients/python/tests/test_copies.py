@@ -5,8 +5,10 @@ import copy
 import dataclasses
 import json
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Any
+from unittest import mock
 
 from test_streamd import PATIENCE, Case, client
 
@@ -73,8 +75,54 @@ class Keys(Case):
             asyncio.run(index.add_many(OneByOne(fake, "s"), [4, 5, 6]))
             self.assertEqual(keys(fake), "32156", name)
 
+    def test_an_override_rebuilds(self) -> None:
+        def through(change: Callable[[Any], Any]) -> str:
+            class Rebuilding(Queue):
+                def add_many(self, messages: Any, **options: Any) -> list[str]:
+                    self.add({"job": "audit", "of": messages[0]["job"]})
+                    return super().add_many(change(messages), **options)
+
+            fake = FakeClient()
+            index.add_many(Rebuilding(fake, "s"), [1, 2, 3])
+            return keys(fake)
+
+        self.assertEqual(through(lambda ms: [{**ms[0], "data": "sealed"} for _ in ms]), "123")
+        self.assertEqual(through(lambda ms: [ms[0], {"job": b"j", "data": b"packed"}, ms[2]]), "123")
+        self.assertEqual(through(lambda ms: [{"body": json.dumps(m)} for m in ms]), "123")
+        self.assertRaisesRegex(ValueError, "in one call", through, lambda _: [{"job": "j", "data": "packed"}])
+
+    def test_an_override_uses_a_thread(self) -> None:
+        class Threaded(Queue):
+            def add_many(self, messages: Any, **options: Any) -> list[str]:
+                with ThreadPoolExecutor() as pool:
+                    return pool.submit(super().add_many, json.loads(json.dumps(messages))).result()
+
+        fake = FakeClient()
+        index.add_many(Threaded(fake, "s"), [1, 2])
+        self.assertEqual(keys(fake), "12")
+
+    def test_a_mock_of_the_queue(self) -> None:
+        queue = mock.Mock(spec=Queue)
+        index.add_many(queue, [1])
+        queue.add_many.assert_called_once_with([index.encode(1)])
+
 
 class Limits(Case):
+    def test_a_copy_that_is_another_job(self) -> None:
+        ping, order = Job("ping", int, attempts=1), Job("order", int)
+        attempts: list[int] = []
+
+        def handle(m: Message, _: int) -> None:
+            router(dataclasses.replace(m, fields={"job": "ping", "data": "1"}))
+            attempts.append(m.attempt)
+            if m.attempt == 1:
+                raise KeyError
+
+        router = Router(ping.handle(lambda m, _: None), order.handle(handle))
+        order.add(self.queue, 1)
+        self.drain(router, backoff=[0])
+        self.assertEqual(attempts, [1, 2])
+
     def test_copies(self) -> None:
         seen = []
 

@@ -18,6 +18,8 @@ from ._values import Duration, nonempty
 
 T = TypeVar("T")
 
+_OWN_ADD_MANY = Queue.add_many, AsyncQueue.add_many
+
 
 class AddManyOptions(TypedDict, total=False):
     """The options of Queue.add_many."""
@@ -98,9 +100,12 @@ class Job(Generic[T]):
         """Adds jobs as `Queue.add_many` does, and returns their ids."""
         if self.__keys.declared:
             keyed = (with_keys(self.encode(value), self.__keys.options(value, {})) for value in values)
-            if type(_checked(queue)).add_many in (Queue.add_many, AsyncQueue.add_many):
+            if getattr(_checked(queue).add_many, "__func__", None) in _OWN_ADD_MANY:
                 return queue.add_many(keyed, **options)
-            return Batch(queue.stream).pass_to(lambda messages: queue.add_many(messages, **options), keyed)
+            batch = Batch(getattr(queue, "stream", None), self.name)  # a mock may have no stream
+            noted = map(batch.note, keyed)
+            messages = list(noted) if isinstance(queue, Queue) else noted  # `values` may block the loop
+            return batch.run(lambda: queue.add_many(messages, **options))
         return _checked(queue).add_many(map(self.encode, values), **options)
 
     @overload

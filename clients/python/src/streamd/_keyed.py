@@ -4,6 +4,7 @@ A field for the keys would be signed or encrypted with the others, and a copy su
 would drop an attribute of the dict. So the keys go with the values, which each copy shares.
 """
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -27,12 +28,13 @@ def with_keys(fields: Fields, keys: Mapping[str, Any]) -> Fields:
     return message
 
 
+def keys_in(fields: Fields, name: str) -> Mapping[str, Any]:
+    value = fields.get(name) if isinstance(fields, Mapping) else None
+    return value.options if isinstance(value, _Keyed) else {}
+
+
 def keys_of(fields: Fields) -> Mapping[str, Any]:
-    if isinstance(fields, Mapping):
-        for value in fields.get("data"), *fields.values():
-            if isinstance(value, _Keyed):
-                return value.options
-    return {}
+    return keys_in(fields, "data") or keys_in(fields, "job")
 
 
 class Origins:
@@ -41,8 +43,8 @@ class Origins:
     So middleware sees plain strings, and a message that it adds elsewhere has no key.
     """
 
-    def __init__(self, messages: Sequence[dict[str, Any]]) -> None:
-        self._keys = [keys_of(fields) for fields in messages]
+    def __init__(self, messages: Sequence[dict[str, Any]], keys: Sequence[Mapping[str, Any]]) -> None:
+        self._keys = keys
         self._parts: dict[int, tuple[int, object]] = {}  # by id; the reference keeps the id taken
         for index, fields in enumerate(messages):
             plain = {name: str(value) for name, value in fields.items() if isinstance(value, _Keyed)}
@@ -55,13 +57,13 @@ class Origins:
             return [(fields, {}) for fields in messages]
         if len(messages) != len(self._keys):
             raise ValueError("a middleware must not add or remove jobs that have keys")
-        indexes = [self._index_of(fields, place) for place, fields in enumerate(messages)]
-        if len(set(indexes)) == 1:  # all are built from a part of one
-            return list(zip(messages, self._keys, strict=True))
+        marked = list(map(self._index_of, messages))
+        claims = Counter(marked)  # one message may be the template of others
+        indexes = [place if index < 0 or claims[index] > 1 else index for place, index in enumerate(marked)]
         if len(set(indexes)) < len(indexes):
             raise ValueError("a middleware must pass on each job with a key once, and a rebuilt one in its place")
         return [(fields, self._keys[index]) for fields, index in zip(messages, indexes, strict=True)]
 
-    def _index_of(self, fields: Fields, place: int) -> int:
+    def _index_of(self, fields: Fields) -> int:
         parts = map(id, (fields, fields.get("data"), *fields.values()))
-        return next((self._parts[part][0] for part in parts if part in self._parts), place)
+        return next((self._parts[part][0] for part in parts if part in self._parts), -1)

@@ -64,6 +64,7 @@ class _Run:
     result: tuple[str, list[bytes]] | None = None
     recalled: bool = field(default=False, compare=False)  # by a stop or a loss
     limits: Limits = field(default=_NO_LIMITS, compare=False)  # a router sets those of the job
+    job: str | None = field(default=None, compare=False)  # the name as it was delivered; None: there is no worker
 
 
 @dataclass
@@ -134,3 +135,19 @@ class Message:
 
 Handler = Callable[[Message], object]
 """A function or `async def`. A return acknowledges the message, and an exception fails the attempt."""
+
+
+def delivered(message: Message) -> Message:
+    message._run.job = message.name
+    return message
+
+
+def apply_limits(message: Message, limits: Limits) -> None:
+    """A copy shares them with the delivered message, unless it was made into another job."""
+    message.last_attempt |= limits.is_last(message.attempt)
+    run = getattr(message, "_run", None)
+    if not isinstance(run, _Run):  # a unit test has passed an object of its own
+        return
+    if run.job not in (message.name, ""):
+        message._run = copy.copy(run)
+    message._run.limits = limits

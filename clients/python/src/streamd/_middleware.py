@@ -8,7 +8,7 @@ from decimal import Decimal
 from typing import Any, TypeVar
 
 from ._batch import running
-from ._keyed import Origins, Outgoing, keys_of
+from ._keyed import Origins, Outgoing
 from ._message import Message
 from ._values import Fields, entry_words
 
@@ -57,13 +57,14 @@ def _blocking(manager: Any, middleware: object) -> AbstractContextManager[object
 def around_adding(
     middleware: Sequence[AddMiddleware],
     stream: str,
-    messages: Iterable[Fields],
+    messages: Iterable[Outgoing],
     send: Callable[[Iterable[Outgoing]], list[str]],
 ) -> list[str]:
     if not middleware:
-        return send((fields, keys_of(fields)) for fields in messages)
-    addition = Addition(stream, tuple(map(_copy, messages)))
-    origins = Origins(addition.messages)
+        return send(messages)
+    copies = [(_copy(fields), keys) for fields, keys in messages]
+    addition = Addition(stream, tuple(fields for fields, _ in copies))
+    origins = Origins(addition.messages, [keys for _, keys in copies])
     failure: BaseException = RuntimeError("a middleware has swallowed an exception, and nothing was added")
     with running(None), ExitStack() as stack:
         for function in middleware:

@@ -7,11 +7,11 @@ from typing import Any, TypedDict, Unpack, cast
 
 import redis
 
-from ._batch import rekeyed
+from ._batch import find_keys
 from ._call import Call, seconds_of
 from ._cancel import CANCEL_SCRIPT
 from ._json import json_fields
-from ._keyed import Outgoing, keys_of
+from ._keyed import Outgoing
 from ._message import Handler
 from ._middleware import AddMiddleware, around_adding, checked
 from ._options import Settings, WorkOptions
@@ -84,8 +84,8 @@ class Queue:
     def add(self, fields: Fields, **options: Unpack[AddOptions]) -> str:
         """Adds a message once, and returns its id. If the call gives up, the message may exist."""
         call = self._begin(options.get("timeout"))
-        (fields,) = rekeyed(self.stream, [fields], whole=False)
-        if keys := keys_of(fields):  # an overridden add_many may add its jobs one by one
+        ((_, keys),) = find_keys(self.stream, [fields], whole=False)
+        if keys:  # an overridden add_many may add its jobs one by one
             given = {name: value for name, value in options.items() if value is not None}
             options = cast(AddOptions, {**keys, **given})
         words = _add_options(**options)
@@ -96,7 +96,7 @@ class Queue:
             with self._producers.borrow() as producer:
                 return [str(call.send(producer.link, producer.xadd(self.stream, key, words, entry)))]
 
-        return around_adding(self._middleware, self.stream, [fields], send)[0]
+        return around_adding(self._middleware, self.stream, [(fields, {})], send)[0]
 
     def add_json(self, value: object, **options: Unpack[AddOptions]) -> str:
         """Adds a message with a JSON payload, which `Message.json` reads."""
@@ -116,7 +116,7 @@ class Queue:
         def send(outgoing: Iterable[Outgoing]) -> list[str]:
             return self._send_many(call, [encode(fields, keys) for fields, keys in outgoing])
 
-        return around_adding(self._middleware, self.stream, rekeyed(self.stream, messages, whole=True), send)
+        return around_adding(self._middleware, self.stream, find_keys(self.stream, messages, whole=True), send)
 
     def _send_many(self, call: Call, entries: list[_Entry]) -> list[str]:
         call.restart()

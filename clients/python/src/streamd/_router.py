@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ._limits import Limits
-from ._message import Message, payload
+from ._message import Message, apply_limits, payload
 
 
 @dataclass(frozen=True)
@@ -37,8 +37,7 @@ class Router:
     def __call__(self, message: Message) -> object:
         if route := self._routes.get(message.name):
             if route._limits:
-                message._run.limits = route._limits
-                message.last_attempt |= route._limits.is_last(message.attempt)
+                apply_limits(message, route._limits)
             return route._handler(message, payload(message.fields, route._kind))
         raise unknown_job(message)
 

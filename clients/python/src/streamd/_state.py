@@ -16,7 +16,7 @@ from ._event import LazyEvent
 from ._failure import describe, summary
 from ._group import Group
 from ._link import SILENCE, code
-from ._message import Later, Message, Permanent, decisive
+from ._message import Later, Message, Permanent, decisive, delivered
 from ._options import Settings
 from ._probe import Health
 from ._values import pairs
@@ -51,7 +51,7 @@ class Delivery:
     def __init__(self, group: Group, entry: list[Any], asked_at: float) -> None:
         self.group = group
         self.id, words, self.attempt, self.receipt = entry
-        self.message = Message(group.stream, self.id, pairs(words), self.attempt, LazyEvent())
+        self.message = delivered(Message(group.stream, self.id, pairs(words), self.attempt, LazyEvent()))
         self._last_in_group = 0 < group.max_attempts <= self.attempt
         self.message.last_attempt = self._last_in_group
         self.started_at = time.monotonic()

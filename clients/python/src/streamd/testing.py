@@ -25,7 +25,7 @@ import redis
 from ._failure import describe
 from ._handlers import awaited, check_handler, check_result
 from ._link import Link
-from ._message import Handler, Message, decisive
+from ._message import Handler, Message, decisive, delivered
 from ._middleware import Middleware, around, around_async, checked
 from ._producers import Producers, by_client
 from ._router import runs_on_loop
@@ -196,7 +196,7 @@ def _refuse_connection(**_: object) -> NoReturn:
 
 def _message(handler: Handler, job: Added, attempt: int, last_attempt: bool) -> Message:
     check_handler(handler)
-    return Message(job.stream, job.id, dict(job.fields), attempt, last_attempt=last_attempt)
+    return delivered(Message(job.stream, job.id, dict(job.fields), attempt, last_attempt=last_attempt))
 
 
 def _run_coroutine(start: Callable[[], Coroutine[Any, Any, T]]) -> T:
