@@ -18,6 +18,12 @@ var corrections = map[string][]correction{
 		files: "tests/integration/node/console.js",
 		old:   `command: /PAUSED no/`,
 		new:   `command: /PAUSED default/`,
+	}, {
+		wrong: "its tests expect today's feature level even of a cluster of 0.7.0",
+		pkg:   "./tests/integration/capacity", test: "TestDiskRule/2_cluster",
+		files: "tests/integration/internal/kit/cluster.go",
+		old:   `status.Level == cluster.FeatureLevel`,
+		new:   `status.Level > 0 && status.Level == min(status.Nodes[0].Level, cluster.FeatureLevel)`,
 	}},
 }
 
