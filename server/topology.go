@@ -2,6 +2,7 @@ package server
 
 import (
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/streamd/streamd/cluster"
@@ -38,6 +39,11 @@ func topology(v *cluster.View) session.Topology {
 					Node: at, Offset: int64(max(r.Applied, r.Synced)), Loading: !r.Votes, Fitness: r.Fitness,
 				})
 			}
+		}
+		// After a restart, a third node can name a leader that the known replicas do not include.
+		listed := slices.ContainsFunc(c.Replicas, func(r session.Replica) bool { return r.Node == c.Leader })
+		if c.Leader >= 0 && !listed {
+			c.Replicas = append(c.Replicas, session.Replica{Node: c.Leader})
 		}
 		return c
 	}
