@@ -21,10 +21,13 @@ func startFilled(t *testing.T) *kit.Process {
 	}
 	p.Client().Pipeline(sets...)
 	p.Client().RunLines("XADD jobs 1 a b", "XGROUP CREATE jobs g 0 RETRY yes")
-	// Without a prepared segment the log would go on in its last one.
-	kit.Until(t, "a segment is prepared", func() bool {
-		spares, _ := filepath.Glob(filepath.Join(p.GivenDir(), "spare-*"))
-		return spares != nil
+	// The first segment is full, so any write may begin the second. That has room for the rest of
+	// the test, and only a snapshot begins the third.
+	c := p.Client()
+	kit.Until(t, "the third segment is prepared", func() bool {
+		c.Want("+OK", "SET", "k", "v")
+		_, err := os.Stat(filepath.Join(p.GivenDir(), "spare-2.tmp"))
+		return err == nil
 	})
 	return p
 }
