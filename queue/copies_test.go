@@ -76,31 +76,35 @@ func copying(next queue.Handler) queue.Handler {
 	return func(ctx context.Context, m *queue.Message) error { return next(ctx, new(*m)) }
 }
 
-func TestCopyOfAMessageHasItsLimitsAndResult(t *testing.T) {
+func TestCopyOfAMessageHasItsLimits(t *testing.T) {
 	r := newRig(t, redis.Options{})
 	job := queue.NewJob[string]("j").WithAttempts(1)
-	handler := copying(queue.Router(job.Handle(func(_ context.Context, m *queue.Message, text string) error {
-		if text == "bad" {
-			return errBounced
-		}
-		m.SetResult("results", m.Fields)
-		return nil
-	})))
-	r.addJob(job, "good")
+	handler := copying(queue.Router(job.Handle(func(context.Context, *queue.Message, string) error { return errBounced })))
 	r.addJob(job, "bad")
 	r.workOff(handler, queue.Backoff(0))
 	r.want("failures", r.logged("message failed"), "1")
-	r.want("results", r.do("XLEN", "results"), "1")
 
 	fake := queue.NewFakeClient()
 	r.q = queue.New(fake, "s")
-	r.addJob(job, "good")
 	id := r.addJob(job, "bad")
-	for _, added := range fake.Added() {
-		_ = fake.Run(r.ctx, handler, added, queue.RunOptions{})
-	}
+	_ = fake.Run(r.ctx, handler, fake.Added()[0], queue.RunOptions{})
 	status, err := r.q.Status(r.ctx, id, "g")
-	r.want("the fake", []any{status.State, err, len(fake.Added("results"))}, "[dead <nil> 1]")
+	r.want("the fake", []any{status.State, err}, "[dead <nil>]")
+}
+
+// Middleware may copy a message back to keep its result, or drop the copy of a dry run.
+func TestCopyOfAMessageHasItsOwnResult(t *testing.T) {
+	r := newRig(t, redis.Options{})
+	r.addJob(queue.NewJob[string]("j"), "")
+	r.workOff(func(_ context.Context, m *queue.Message) error {
+		kept := *m
+		kept.SetResult("results", m.Fields)
+		*m = kept
+		dry := *m
+		dry.SetResult("dry", m.Fields)
+		return nil
+	})
+	r.want("results", []any{r.do("XLEN", "results"), r.do("XLEN", "dry")}, "[1 0]")
 }
 
 func TestWarningOfAWrappedRouter(t *testing.T) {

@@ -56,9 +56,11 @@ func (l *jobLimits) around(name string, handler Handler) Handler {
 	}
 	return func(ctx context.Context, m *Message) error {
 		m.LastAttempt = m.LastAttempt || l.isLast(m.Attempt)
+		if m.faked != nil { // m may be a copy
+			m.faked.LastAttempt = m.LastAttempt
+		}
 		d := m.delivery
 		if d == nil {
-			m.original().LastAttempt = m.LastAttempt
 			return handler(ctx, m)
 		}
 		d.source.warnOfJobAttempts(name, l.attempts)

@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -51,17 +50,7 @@ type Message struct {
 //
 // In a cluster both streams must share a slot, as "orders" and "{orders}:invoices" do.
 func (m *Message) SetResult(stream string, fields Fields) {
-	m = m.original()
-	m.resultStream = stream
-	m.result = fields.appendTo(nil)
-}
-
-// original returns the message that the worker or the fake reads. m may be a copy of it.
-func (m *Message) original() *Message {
-	if m.delivery != nil {
-		return &m.delivery.message
-	}
-	return cmp.Or(m.faked, m)
+	m.resultStream, m.result = stream, fields.appendTo(nil)
 }
 
 // Permanent wraps an error that no retry can fix. If a [Handler] returns it, the message becomes a

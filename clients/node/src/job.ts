@@ -1,6 +1,5 @@
 // Named jobs. The field `job` has the name, and the field `data` the payload as JSON.
 import type { Limits } from "./attempt";
-import { Batch } from "./batch";
 import { KEYS } from "./keyed";
 import { checkKeys, type Keys, withKeys } from "./keys";
 import { applyLimits, checkHandler, type Handler, Message, payloadOf, Route } from "./message";
@@ -9,8 +8,6 @@ import { checkAddNames, checkLimits, checkNames } from "./options";
 import { Queue } from "./queue";
 import { exactJSON, isSchema, type StandardSchema, validate } from "./schema";
 import { type Fields, jsonFields, nonempty } from "./values";
-
-const OWN_ADD_MANY = Reflect.get(Queue.prototype, "addMany");
 
 /** A queue, whatever the type of its own payloads. */
 type AnyQueue = Pick<Queue, "add" | "addMany" | "schedule">;
@@ -64,10 +61,9 @@ export class Job<Input = unknown, Output = Input> {
     }
     const keys = this.#keys;
     if (!keys) return queue.addMany(await Promise.all([...payloads].map((payload) => this.encode(payload))), options);
-    const jobs = await Promise.all([...payloads].map((payload) => this.#encodeWithKeys(keys, payload)));
-    const messages = jobs.map(([fields, own]) => ({ ...fields, [KEYS]: own }));
-    if (queue.addMany === OWN_ADD_MANY) return queue.addMany(messages, options);
-    return new Batch(Reflect.get(queue, "stream"), this.name, messages).run(() => queue.addMany(messages, options));
+    if (!(queue instanceof Queue)) throw new TypeError("addMany of a job with a key takes a Queue, and no wrapper");
+    const jobs = await Promise.all([...payloads].map((payload) => this.#encodeWithKeys(keys, payload, options)));
+    return queue.addEach(jobs.map(([fields, own]) => ({ ...fields, [KEYS]: own })), options ?? {});
   }
 
   /** Makes or replaces a schedule, and returns the time of its next job. */

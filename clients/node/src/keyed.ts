@@ -1,5 +1,5 @@
-// Lets a message of a batch carry the keys of its job. A field for them would be signed or encrypted
-// with the others. A symbol is not, and `{ ...fields }` copies it.
+// Lets a message of a batch carry the keys of its job through middleware. A field for them would be
+// signed or encrypted with the others. A symbol is not, and `{ ...fields }` copies it.
 import type { AddOptions } from "./options";
 import type { Fields } from "./values";
 
@@ -9,17 +9,10 @@ const ORIGIN = Symbol("origin");
 export type Keyed = Fields & { [KEYS]?: AddOptions; [ORIGIN]?: number };
 
 /** Returns the marks, but none that occurs twice: one message may be the template of others. */
-export function unshared<T>(marks: T[]): (T | undefined)[] {
+function unshared<T>(marks: T[]): (T | undefined)[] {
   const shared = new Map<T, boolean>();
   for (const mark of marks) shared.set(mark, shared.has(mark));
   return marks.map((mark) => (shared.get(mark) ? undefined : mark));
-}
-
-/** Returns the options of a call with the keys that a message carries. The call's own keys win. */
-export function optionsFor(message: Keyed, options: AddOptions): AddOptions {
-  const keys = message?.[KEYS];
-  if (!keys) return options;
-  return { ...keys, ...Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) };
 }
 
 /** Returns a copy for middleware. It has its index in place of its keys, which so count in no other call. */

@@ -1,8 +1,7 @@
-import { findKeys, outsideBatch } from "./batch";
 import { Call, UnavailableError } from "./call";
 import { CANCEL_SCRIPT } from "./cancel";
 import { FakeClient } from "./fake";
-import { copyForMiddleware, type Keyed, KEYS, optionsFor, restoreKeys } from "./keyed";
+import { copyForMiddleware, type Keyed, KEYS, restoreKeys } from "./keyed";
 import { code, isError, Link } from "./link";
 import type { Handler } from "./message";
 import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware";
@@ -57,8 +56,6 @@ export class Queue<T = unknown> {
 
   /** Adds a message once, and returns its id. If the call gives up, the message may exist. */
   async add(fields: Fields, options: AddOptions = {}): Promise<string> {
-    const [keyed] = findKeys(this.stream, [fields], false); // an overridden addMany may add its jobs one by one
-    options = optionsFor(keyed, options);
     const words = addWords(options);
     const key = options.idempotencyKey ?? "";
     if (key !== "") nonempty("idempotencyKey", key);
@@ -78,6 +75,11 @@ export class Queue<T = unknown> {
 
   /** Adds messages in few round trips, each once. It is not atomic: see AddManyError. */
   async addMany(messages: Iterable<Fields>, options: AddManyOptions = {}): Promise<string[]> {
+    return this.addEach(messages, options);
+  }
+
+  /** @internal Jobs with keys begin here: an override of addMany that builds its messages anew would lose those. */
+  async addEach(messages: Iterable<Keyed>, options: AddManyOptions): Promise<string[]> {
     checkNames(options, ["delay", "ttl", "timeout"]);
     const shared = addWords(options);
     const { delay, ttl } = options;
@@ -87,8 +89,7 @@ export class Queue<T = unknown> {
       return { key: keys?.idempotencyKey, head: keys ? addWords({ ...keys, delay, ttl }) : shared, words };
     };
     const call = this.#call("add", options);
-    const keyed = findKeys(this.stream, [...messages], true);
-    return this.#adding(keyed, encode, (entries) => this.#addBatches(call, entries));
+    return this.#adding([...messages], encode, (entries) => this.#addBatches(call, entries));
   }
 
   /** Deletes a message that is delayed, unread or waiting for a retry, and reports whether it did. */
@@ -150,7 +151,7 @@ export class Queue<T = unknown> {
       }
       return add(restoreKeys(messages, addition.messages).map(encode));
     });
-    return outsideBatch(() => wrapped({ stream: this.stream, messages: messages.map(copyForMiddleware) }));
+    return wrapped({ stream: this.stream, messages: messages.map(copyForMiddleware) });
   }
 
   async #addBatches(call: Call, entries: Entry[]): Promise<string[]> {

@@ -32,36 +32,16 @@ test("copies: middleware mirrors a batch without its keys", async () => {
   equal(keys(audit), "");
 });
 
-test("copies: an overridden addMany sees jobs with keys", async () => {
-  class Reversing extends Queue {
+test("copies: an override of addMany cannot lose keys", async () => {
+  class Sealing extends Queue {
     addMany(messages, options) {
-      return super.addMany(messages.map(seal).reverse(), options);
+      return super.addMany(messages.map((m) => ({ body: JSON.stringify(m) })).reverse(), options);
     }
   }
   const fake = new FakeClient();
-  const queue = new Reversing(fake, "s");
-  await index.addMany(queue, [1, 2, 3]);
-  equal(keys(fake), "321");
-  await index.addMany(Object({ addMany: ([m]) => queue.add(m) }), [4]);
-  equal(keys(fake), "3214");
-  const cloning = { addMany: (all, options) => queue.addMany(structuredClone(all), options) };
-  queue.addMany = Queue.prototype.addMany;
-  await index.addMany(Object(cloning), [5, 6]);
-  equal(keys(fake), "321456");
-});
-
-test("copies: an override rebuilds its jobs", async () => {
-  async function through(change) {
-    const fake = new FakeClient();
-    const queue = new Queue(fake, "s");
-    queue.addMany = (all) => Queue.prototype.addMany.call(queue, change(all));
-    await index.addMany(queue, [1, 2, 3]);
-    return keys(fake);
-  }
-  equal(await through((all) => all.map(() => seal(all[0])).map((m) => ({ ...m, job: "j" }))), "123");
-  equal(await through((all) => [all[0], { job: "j", data: "packed" }, all[2]]), "123");
-  equal(await through((all) => all.map((m) => ({ body: JSON.stringify(m) }))), "123");
-  await rejects(through(() => [{ job: "j", data: "packed" }]), /in one call/);
+  await index.addMany(new Sealing(fake, "s"), [1, 2, 3]);
+  equal(fake.added().map(({ fields }) => fields.data).join(""), "123");
+  equal(keys(fake), "123");
 });
 
 scene("copies: limits", async (queue) => {

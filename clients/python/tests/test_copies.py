@@ -5,7 +5,6 @@ import copy
 import dataclasses
 import json
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Any
 from unittest import mock
@@ -58,53 +57,26 @@ class Keys(Case):
         self.assertEqual(through_middleware(lambda ms: Queue(audit, "audit").add_many(ms) and ms), "123")
         self.assertEqual(keys(audit), "")
 
-    def test_overridden_add_many(self) -> None:
-        class Reversing(Queue):
-            def add_many(self, messages: Any, **options: Any) -> list[str]:
-                return super().add_many([change(m) for m in messages][::-1], **options)
+    def test_an_override_cannot_lose_keys(self) -> None:
+        def sealed(messages: Any) -> list[dict[str, str]]:
+            return [{"body": json.dumps(m)} for m in messages][::-1]
 
-        class OneByOne(AsyncQueue):
+        class Sealing(Queue):
+            def add_many(self, messages: Any, **options: Any) -> list[str]:
+                return super().add_many(sealed(messages), **options)
+
+        class AsyncSealing(AsyncQueue):
             async def add_many(self, /, messages: Any, **options: Any) -> list[str]:
-                return [await self.add(change(m), **options) for m in list(messages)[1:]]
-
-        changes = CHANGES | {"JSON": lambda m: json.loads(json.dumps(m))}
-        for name in changes:
-            change = changes[name]
-            fake = FakeClient()
-            index.add_many(Reversing(fake, "s"), [1, 2, 3])
-            asyncio.run(index.add_many(OneByOne(fake, "s"), [4, 5, 6]))
-            self.assertEqual(keys(fake), "32156", name)
-
-    def test_an_override_rebuilds(self) -> None:
-        def through(change: Callable[[Any], Any]) -> str:
-            class Rebuilding(Queue):
-                def add_many(self, messages: Any, **options: Any) -> list[str]:
-                    self.add({"job": "audit", "of": messages[0]["job"]})
-                    return super().add_many(change(messages), **options)
-
-            fake = FakeClient()
-            index.add_many(Rebuilding(fake, "s"), [1, 2, 3])
-            return keys(fake)
-
-        self.assertEqual(through(lambda ms: [{**ms[0], "data": "sealed"} for _ in ms]), "123")
-        self.assertEqual(through(lambda ms: [ms[0], {"job": b"j", "data": b"packed"}, ms[2]]), "123")
-        self.assertEqual(through(lambda ms: [{"body": json.dumps(m)} for m in ms]), "123")
-        self.assertRaisesRegex(ValueError, "in one call", through, lambda _: [{"job": "j", "data": "packed"}])
-
-    def test_an_override_uses_a_thread(self) -> None:
-        class Threaded(Queue):
-            def add_many(self, messages: Any, **options: Any) -> list[str]:
-                with ThreadPoolExecutor() as pool:
-                    return pool.submit(super().add_many, json.loads(json.dumps(messages))).result()
+                return await super().add_many(sealed(messages), **options)
 
         fake = FakeClient()
-        index.add_many(Threaded(fake, "s"), [1, 2])
-        self.assertEqual(keys(fake), "12")
+        index.add_many(Sealing(fake, "s"), [1, 2])
+        asyncio.run(index.add_many(AsyncSealing(fake, "s"), [3, 4]))
+        self.assertEqual([job.fields["data"] for job in fake.added()], list("1234"))
+        self.assertEqual(keys(fake), "1234")
 
     def test_a_mock_of_the_queue(self) -> None:
-        queue = mock.Mock(spec=Queue)
-        index.add_many(queue, [1])
-        queue.add_many.assert_called_once_with([index.encode(1)])
+        self.assertIsInstance(index.add_many(mock.Mock(spec=Queue), [1]), mock.Mock)
 
 
 class Limits(Case):
@@ -131,11 +103,19 @@ class Limits(Case):
             raise KeyError
 
         slow = Job("slow", int, attempts=2, backoff=[0], timeout=0.001)
-        good = Job("good", int)
-        router = Router(slow.handle(wait), good.handle(lambda m, _: m.set_result(self.stream + ":out", m.fields)))
+        router = Router(slow.handle(wait))
         copiers: list[Callable[[Message], Message]] = [copy.copy, copy.deepcopy, dataclasses.replace]
         slow.add_many(self.queue, range(3))
-        good.add_many(self.queue, range(3))
         self.drain(lambda m: router(copiers[m.json()](m)), backoff=[3600])
         self.assertEqual(sorted(seen), [(1, True)] * 3 + [(2, True)] * 3)
-        self.assertEqual((len(self.errors()), client.xlen(self.stream + ":out")), (3, 3))
+        self.assertEqual(len(self.errors()), 3)
+
+    def test_a_dry_run_leaves_the_result(self) -> None:
+        def handle(m: Message) -> None:
+            m.set_result(self.stream + ":out", m.fields)
+            for copier in copy.copy, copy.deepcopy, dataclasses.replace:
+                copier(m).set_result(self.stream + ":dry", m.fields)
+
+        self.queue.add({"n": 1})
+        self.drain(handle)
+        self.assertEqual((client.xlen(self.stream + ":out"), client.xlen(self.stream + ":dry")), (1, 0))

@@ -82,6 +82,7 @@ class AsyncQueue:
     add = _awaitable(Queue.add)
     add_json = _awaitable(Queue.add_json)
     add_many = _awaitable(Queue.add_many)
+    _own_add_many = add_many
     cancel = _awaitable(Queue.cancel)
     status = _awaitable(Queue.status)
     schedule = _awaitable(Queue.schedule)

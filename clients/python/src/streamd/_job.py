@@ -5,10 +5,9 @@ from datetime import datetime
 from typing import Any, Generic, TypedDict, TypeVar, Unpack, overload
 
 from ._async import AsyncQueue
-from ._batch import Batch
 from ._handlers import check_handler
 from ._json import Validator, check_same, read, write
-from ._keyed import with_keys
+from ._keyed import Keyed
 from ._keys import KeyFunction, Keys
 from ._limits import Limits, limits_of
 from ._message import Message, payload
@@ -17,8 +16,6 @@ from ._router import Route
 from ._values import Duration, nonempty
 
 T = TypeVar("T")
-
-_OWN_ADD_MANY = Queue.add_many, AsyncQueue.add_many
 
 
 class AddManyOptions(TypedDict, total=False):
@@ -99,13 +96,8 @@ class Job(Generic[T]):
     def add_many(self, queue: Queue | AsyncQueue, values: Iterable[T], **options: Unpack[AddManyOptions]) -> object:
         """Adds jobs as `Queue.add_many` does, and returns their ids."""
         if self.__keys.declared:
-            keyed = (with_keys(self.encode(value), self.__keys.options(value, {})) for value in values)
-            if getattr(_checked(queue).add_many, "__func__", None) in _OWN_ADD_MANY:
-                return queue.add_many(keyed, **options)
-            batch = Batch(getattr(queue, "stream", None), self.name)  # a mock may have no stream
-            noted = map(batch.note, keyed)
-            messages = list(noted) if isinstance(queue, Queue) else noted  # `values` may block the loop
-            return batch.run(lambda: queue.add_many(messages, **options))
+            keyed = (Keyed(self.encode(value), self.__keys.options(value, {})) for value in values)
+            return _checked(queue)._own_add_many(keyed, **options)
         return _checked(queue).add_many(map(self.encode, values), **options)
 
     @overload

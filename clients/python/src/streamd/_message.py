@@ -61,10 +61,9 @@ def payload(fields: Mapping[str, str], kind: Any) -> Any:
 class _Run:
     """The state that a message shares with its copies and its worker."""
 
-    result: tuple[str, list[bytes]] | None = None
-    recalled: bool = field(default=False, compare=False)  # by a stop or a loss
-    limits: Limits = field(default=_NO_LIMITS, compare=False)  # a router sets those of the job
-    job: str | None = field(default=None, compare=False)  # the name as it was delivered; None: there is no worker
+    recalled: bool = False  # by a stop or a loss
+    limits: Limits = _NO_LIMITS  # a router sets those of the job
+    job: str | None = None  # the name as it was delivered; None: there is no worker
 
 
 @dataclass
@@ -79,7 +78,9 @@ class Message:
     """Is set if the delivery is lost, or `timeout` or `stop_timeout` is over. Raise an exception then."""
     last_attempt: bool = field(default=False, repr=False, compare=False)
     """A failure of this attempt makes a dead letter."""
-    _run: _Run = field(default_factory=_Run, repr=False, kw_only=True)  # dataclasses.replace copies only arguments
+    _result: tuple[str, list[bytes]] | None = field(default=None, init=False, repr=False)
+    # dataclasses.replace copies only arguments.
+    _run: _Run = field(default_factory=_Run, repr=False, compare=False, kw_only=True)
 
     @property
     def name(self) -> str:
@@ -112,7 +113,7 @@ class Message:
 
         In a cluster both streams must share a slot, as "orders" and "{orders}:invoices" do.
         """
-        self._run.result = nonempty("stream", stream), entry_words(fields)
+        self._result = nonempty("stream", stream), entry_words(fields)
 
     def _is_last(self) -> bool:
         """Is `last_attempt`, also if the router has seen only a copy."""

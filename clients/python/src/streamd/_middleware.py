@@ -7,8 +7,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, TypeVar
 
-from ._batch import running
-from ._keyed import Origins, Outgoing
+from ._keyed import Origins
 from ._message import Message
 from ._values import Fields, entry_words
 
@@ -57,16 +56,16 @@ def _blocking(manager: Any, middleware: object) -> AbstractContextManager[object
 def around_adding(
     middleware: Sequence[AddMiddleware],
     stream: str,
-    messages: Iterable[Outgoing],
-    send: Callable[[Iterable[Outgoing]], list[str]],
+    messages: Iterable[Fields],
+    send: Callable[[Iterable[Fields]], list[str]],
 ) -> list[str]:
     if not middleware:
         return send(messages)
-    copies = [(_copy(fields), keys) for fields, keys in messages]
-    addition = Addition(stream, tuple(fields for fields, _ in copies))
-    origins = Origins(addition.messages, [keys for _, keys in copies])
+    pairs = [(fields, _copy(fields)) for fields in messages]  # a generator may reuse one dict
+    addition = Addition(stream, tuple(own for _, own in pairs))
+    origins = Origins([fields for fields, _ in pairs], addition.messages)
     failure: BaseException = RuntimeError("a middleware has swallowed an exception, and nothing was added")
-    with running(None), ExitStack() as stack:
+    with ExitStack() as stack:
         for function in middleware:
             stack.enter_context(_blocking(function(addition), function))
         try:

@@ -1,17 +1,16 @@
 """The queue, with calls that block."""
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
-from typing import Any, TypedDict, Unpack, cast
+from typing import Any, TypedDict, Unpack
 
 import redis
 
-from ._batch import find_keys
 from ._call import Call, seconds_of
 from ._cancel import CANCEL_SCRIPT
 from ._json import json_fields
-from ._keyed import Outgoing
+from ._keyed import keys_of
 from ._message import Handler
 from ._middleware import AddMiddleware, around_adding, checked
 from ._options import Settings, WorkOptions
@@ -84,19 +83,15 @@ class Queue:
     def add(self, fields: Fields, **options: Unpack[AddOptions]) -> str:
         """Adds a message once, and returns its id. If the call gives up, the message may exist."""
         call = self._begin(options.get("timeout"))
-        ((_, keys),) = find_keys(self.stream, [fields], whole=False)
-        if keys:  # an overridden add_many may add its jobs one by one
-            given = {name: value for name, value in options.items() if value is not None}
-            options = cast(AddOptions, {**keys, **given})
         words = _add_options(**options)
         key = options.get("idempotency_key")
 
-        def send(messages: Iterable[Outgoing]) -> list[str]:
-            (entry,) = (entry_words(message) for message, _ in messages)
+        def send(messages: Iterable[Fields]) -> list[str]:
+            (entry,) = map(entry_words, messages)
             with self._producers.borrow() as producer:
                 return [str(call.send(producer.link, producer.xadd(self.stream, key, words, entry)))]
 
-        return around_adding(self._middleware, self.stream, [(fields, {})], send)[0]
+        return around_adding(self._middleware, self.stream, [fields], send)[0]
 
     def add_json(self, value: object, **options: Unpack[AddOptions]) -> str:
         """Adds a message with a JSON payload, which `Message.json` reads."""
@@ -109,14 +104,17 @@ class Queue:
         words = _add_options(delay=delay, ttl=ttl)
         call = self._begin(timeout)
 
-        def encode(fields: Fields, keys: Mapping[str, Any]) -> _Entry:
+        def encode(fields: Fields) -> _Entry:
+            keys = keys_of(fields)
             own = _add_options(delay=delay, ttl=ttl, **keys) if keys else words
             return keys.get("idempotency_key"), own, entry_words(fields)
 
-        def send(outgoing: Iterable[Outgoing]) -> list[str]:
-            return self._send_many(call, [encode(fields, keys) for fields, keys in outgoing])
+        def send(messages: Iterable[Fields]) -> list[str]:
+            return self._send_many(call, list(map(encode, messages)))
 
-        return around_adding(self._middleware, self.stream, find_keys(self.stream, messages, whole=True), send)
+        return around_adding(self._middleware, self.stream, messages, send)
+
+    _own_add_many = add_many  # for jobs with keys: an override that builds its messages anew would lose those
 
     def _send_many(self, call: Call, entries: list[_Entry]) -> list[str]:
         call.restart()

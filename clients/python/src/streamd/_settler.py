@@ -29,7 +29,7 @@ def delivery_command(verb: str, part: list[Delivery]) -> Command:
 
 
 def _is_plain(delivery: Delivery) -> bool:
-    return delivery.outcome is DONE and not delivery.message._run.result
+    return delivery.outcome is DONE and not delivery.message._result
 
 
 class Settler:
@@ -74,8 +74,8 @@ class Settler:
     def _command(self, part: list[Delivery]) -> Command:
         first = part[0]
         assert first.outcome
-        if first.outcome is DONE and first.message._run.result:
-            stream, words = first.message._run.result
+        if first.outcome is DONE and first.message._result:
+            stream, words = first.message._result
             head = ["XACKADD", *first.group.where, self._state.consumer, first.id]
             return [*head, stream, "RECEIPT", first.receipt, *words]
         command = delivery_command(first.outcome.verb, part)
@@ -88,7 +88,7 @@ class Settler:
     def _fall_back(self, delivery: Delivery, error: Exception) -> bool:
         """Plans another try for an outcome that the server refused, and reports whether it did."""
         assert delivery.outcome
-        if delivery.outcome is DONE and delivery.message._run.result:
+        if delivery.outcome is DONE and delivery.message._result:
             delivery.outcome = self._after_refused_result(delivery, error)
         elif delivery.outcome.delay_ms > 0 and code(error) == "ERR":
             delivery.outcome = delivery.failure(delivery.outcome.error or str(error))

@@ -139,8 +139,8 @@ class _Records:
                 self._traces[key].append([0, "error", ANY, describe(decisive(error)), 0])
             raise
         self._traces[key] = [[0, _EVENTS["done"], ANY, "", message.attempt]]
-        if message._run.result:
-            self._add(*message._run.result)
+        if message._result:
+            self._add(*message._result)
 
     def answer(self, command: Command) -> object:
         match command:
