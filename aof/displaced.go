@@ -2,7 +2,6 @@ package aof
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -32,6 +31,11 @@ func (l *Log) MissingFile() string {
 	name := l.firstMissing(names, last)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	for _, s := range l.segments {
+		if s.replaced {
+			return s.name
+		}
+	}
 	if name == "" || !slices.Contains(l.neededFiles(), name) { // a snapshot may have replaced it
 		return ""
 	}
@@ -80,11 +84,9 @@ func (l *Log) replaced(name string, f File) bool {
 	return openErr == nil && namedErr == nil && !os.SameFile(open, named)
 }
 
-// nameSegment gives the next segment its name. It refuses to continue the log in a copy of the
-// directory, where that would leave a gap. The caller holds mu.
-func (l *Log) nameSegment(temp, name string) error {
-	if s := l.last(); l.checksPaths && l.replaced(s.name, s.file) {
-		return fmt.Errorf("%s was replaced", l.path(s.name))
-	}
-	return l.fs.Rename(l.path(temp), l.path(name))
+// noteReplaced marks the last segment before it is closed, if the directory has only a copy of it.
+// The caller holds mu.
+func (l *Log) noteReplaced() {
+	s := l.last()
+	s.replaced = l.checksPaths && l.replaced(s.name, s.file)
 }

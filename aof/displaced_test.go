@@ -51,6 +51,23 @@ func TestMissingFile(t *testing.T) {
 	}
 }
 
+// The copy lacks what is written to the files that were open, until a snapshot replaces them all.
+func TestLogGoesOnInACopy(t *testing.T) {
+	l, dir := openOnDisk(t)
+	original := t.TempDir() + "/original"
+	if err := errors.Join(os.Rename(dir, original), os.CopyFS(dir, os.DirFS(original))); err != nil {
+		t.Fatal(err)
+	}
+	for n := range 20 {
+		if _, err := l.Append(make([]byte, 1000)); err != nil || l.MissingFile() == "" {
+			t.Fatalf("frame %d: %q is missing, %v", n, l.MissingFile(), err)
+		}
+	}
+	if err := appendAndSave(l); err != nil || l.MissingFile() != "" {
+		t.Errorf("after a snapshot: %q is missing, %v", l.MissingFile(), err)
+	}
+}
+
 func TestNoFileIsMissingBesideSnapshots(t *testing.T) {
 	l, _ := openOnDisk(t)
 	var done atomic.Bool

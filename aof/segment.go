@@ -107,6 +107,8 @@ type segment struct {
 	size   int64  // bytes allocated; a frame may go beyond when no spare is ready
 	sealed bool   // the segment before this one, if there is one, says that this one holds something synced
 	cold   bool   // what is behind the tail is not in the kernel's cache
+
+	replaced bool // its name belonged to a copy when the next one began
 }
 
 // coldPage returns the page in which a write at the tail will end, if it has to be filled with zeros before: in a cold segment the kernel would

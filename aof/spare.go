@@ -77,7 +77,7 @@ func (l *Log) rotate() error {
 		name: segmentName(first), first: first, file: l.spare.file, seed: l.spare.seed,
 		chain: l.chain, tail: segmentHeaderSize, size: l.spare.size, cold: l.spare.cold,
 	}
-	if err := l.nameSegment(l.spare.name, next.name); isTemporary(err) {
+	if err := l.fs.Rename(l.path(l.spare.name), l.path(next.name)); isTemporary(err) {
 		return nil // there is no room for the name; the next frame tries again
 	} else if err != nil {
 		return l.fail(fmt.Errorf("begin segment %s: %w", next.name, err))
@@ -90,6 +90,7 @@ func (l *Log) rotate() error {
 
 // follow has next, whose file has its name, be the segment that is written to. Called with mu held.
 func (l *Log) follow(next *segment) {
+	l.noteReplaced()
 	l.spare.noteFull(l.last().tail, l.opts.Now(), l.shared)
 	l.unsynced = append(l.unsynced, l.last())
 	l.segments = append(l.segments, next)

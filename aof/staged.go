@@ -151,7 +151,7 @@ func (l *Log) AppendStaged(s *Staged, f SplitFrame) (index uint64, ok bool, err 
 		return 0, false, nil
 	}
 	next := &segment{name: segmentName(first), first: first, file: s.file, seed: s.seed, chain: l.chain, tail: s.size, size: s.size}
-	if err := l.nameSegment(s.name, next.name); isTemporary(err) {
+	if err := l.fs.Rename(l.path(s.name), l.path(next.name)); isTemporary(err) {
 		s.Drop()
 		return 0, false, nil
 	} else if err != nil {

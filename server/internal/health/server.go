@@ -64,6 +64,8 @@ func checkReady(s *server, found report) {
 	switch why := s.Unready(); {
 	case strings.Contains(why, DirectoryLost) && s.env.MissingFile == "":
 		found(why, "if you have put the original directory back, restart the server")
+	case strings.Contains(why, DirectoryLost):
+		found(why, "do not restart: follow the finding about the directory")
 	case why != "":
 		found(why, "if `streamd ping` keeps saying so, read the end of the server's log")
 	}

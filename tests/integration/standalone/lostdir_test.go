@@ -2,6 +2,7 @@ package standalone
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -52,7 +53,7 @@ func TestLostDirectory(t *testing.T) {
 	for name, script := range map[string]string{
 		"emptied":  `rm -r "$0"/*`,
 		"removed":  `rm -r "$0"`,
-		"replaced": `mv "$0" "$0.old" && cp -R "$0.old" "$0"`,
+		"replaced": `mv "$0" "$0.old" && cp -R "$0.old" "$0" && rm "$0"/spare-*`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -77,6 +78,25 @@ func TestLostDirectory(t *testing.T) {
 			worker.Works("afterwards")
 		})
 	}
+}
+
+// A fresh copy has the file for the next segment, so the log does not fail.
+func TestSnapshotsCompleteACopyOfTheDirectory(t *testing.T) {
+	suite.Long(t, "the server looks at its directory once a second")
+	t.Parallel()
+	p := startFilled(t)
+	kit.RunTool(t, "", "sh", "-c", `mv "$0" "$0.old" && cp -R "$0.old" "$0"`, p.GivenDir())
+	p.Eventually("do not restart", "INFO", "checks")
+	c := p.Client()
+	added := 1
+	kit.Until(t, "the finding ends", func() bool {
+		c.Do("SAVE")
+		added++
+		kit.Equal(t, "the error", c.Do("XADD", "jobs", "*", "a", "b").Err(), nil)
+		return !strings.Contains(string(c.Do("INFO", "checks").Text), "do not restart")
+	})
+	p.Restart()
+	p.Client().Want(fmt.Sprint(":", added), "XLEN", "jobs")
 }
 
 func TestDirectoryComesBack(t *testing.T) {
