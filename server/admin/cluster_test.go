@@ -210,6 +210,16 @@ func TestClusterEndpointTypes(t *testing.T) {
 	}
 }
 
+func TestSlotsListLeadersAsReplicasForNodeRedis(t *testing.T) {
+	for library, want := range map[string]int{"node-redis": 3, "node-redis(bull)": 3, "ioredis": 1} {
+		r := newClusterAdmin(t, threeNodes())
+		reply(r, "a", "CLIENT", "SETINFO", "LIB-NAME", library)
+		if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Count(got, idA) != want {
+			t.Errorf("for %s: %s", library, got)
+		}
+	}
+}
+
 // c leads nothing, so it stays under both shards. With b failed too, this node may be cut off.
 func TestSlotsListFollowers(t *testing.T) {
 	for _, health := range []facts.Health{facts.Online, facts.Failed} {

@@ -144,7 +144,7 @@ func clusterSlots(c *command.Ctx, t *session.Topology) {
 	cutOff := lacksMajority(t)
 	at := c.W.Begin()
 	for _, r := range sortedRanges(t) {
-		nodes := serving(t, r.shard, cutOff, c.S.ReadOnly)
+		nodes := serving(t, r.shard, cutOff, seesLeadersAsReplicas(c.S))
 		if len(nodes) == 0 {
 			continue
 		}
@@ -171,16 +171,22 @@ func lacksMajority(t *session.Topology) bool {
 	return 2*failed >= len(t.Nodes)
 }
 
-// serving returns the nodes that clients of a shard may turn to, its leader first. Clients give a
-// node one role, so the leaders of other shards are left out. A READONLY connection gets those too:
-// its SCAN covers all replicas of a node, so with more primaries it would repeat keys.
-func serving(t *session.Topology, sh *session.ClusterShard, cutOff, readOnly bool) []int {
+// seesLeadersAsReplicas reports whether a client is also told which shards a leader follows. The SCAN
+// of a READONLY connection covers all replicas of a node, so with more primaries it would repeat keys.
+// node-redis renews its map only after MOVED, so it needs a replica to get away from a dead leader.
+func seesLeadersAsReplicas(s *session.Session) bool {
+	return s.ReadOnly || strings.HasPrefix(s.LibName, "node-redis")
+}
+
+// serving returns the nodes that clients of a shard may turn to, its leader first. Most clients give
+// a node one role, so the leaders of other shards are left out without withLeaders.
+func serving(t *session.Topology, sh *session.ClusterShard, cutOff, withLeaders bool) []int {
 	var nodes []int
 	if sh.Leader >= 0 {
 		nodes = append(nodes, sh.Leader)
 	}
 	for _, r := range sh.Replicas {
-		follows := r.Node != sh.Leader && (readOnly || !t.Leads(r.Node))
+		follows := r.Node != sh.Leader && (withLeaders || !t.Leads(r.Node))
 		usable := !r.Loading && t.Nodes[r.Node].Health != facts.Failed
 		if follows && (usable || cutOff) {
 			nodes = append(nodes, r.Node)

@@ -22,18 +22,18 @@ const (
 	getLibrary = "#!lua name=l\nredis.register_function('get', function(k) return redis.call('get', k[1]) end)"
 )
 
-// threeLeaders returns the address of a node in a cluster whose three nodes each lead a shard.
-func threeLeaders(t *testing.T) string {
+// threeLeaders returns three nodes that each lead a shard.
+func threeLeaders(t *testing.T) []*kit.Process {
 	c := kit.StartNodes(t, kit.Binary, append(kit.PatientNodes(), "--cluster-shards", "3")...)
 	c.Replicated(3)
 	c.Nodes[0].Eventually("+OK", "CLUSTER", "REBALANCE")
 	c.Spread(3)
 	c.AwaitReady()
-	return c.Nodes[0].Addr
+	return c.Nodes
 }
 
 // threeRedisPrimaries is threeLeaders for Redis.
-func threeRedisPrimaries(t *testing.T) string {
+func threeRedisPrimaries(t *testing.T) []*kit.Process {
 	suite.VeryLong(t, "it only checks the scene")
 	create := []string{"--cluster-yes", "--cluster", "create"}
 	var nodes []*kit.Process
@@ -46,7 +46,7 @@ func threeRedisPrimaries(t *testing.T) string {
 	for _, p := range nodes {
 		p.Eventually("cluster_state:ok", "CLUSTER", "INFO")
 	}
-	return nodes[0].Addr
+	return nodes
 }
 
 func TestClientsActOnAllPrimaries(t *testing.T) {
@@ -54,9 +54,9 @@ func TestClientsActOnAllPrimaries(t *testing.T) {
 	t.Parallel()
 	kit.NeedPythonRedis(t)
 	node := kit.NeedNodeClients(t)
-	for name, start := range map[string]func(*testing.T) string{"streamd": threeLeaders, "Redis": threeRedisPrimaries} {
+	for name, start := range map[string]func(*testing.T) []*kit.Process{"streamd": threeLeaders, "Redis": threeRedisPrimaries} {
 		t.Run(name, func(t *testing.T) {
-			addr := start(t)
+			addr := start(t)[0].Addr
 			host, port, _ := net.SplitHostPort(addr)
 			for _, run := range [][3]string{
 				{"old redis-py", kit.DebianPython, "../python/primaries.py"},
@@ -69,6 +69,15 @@ func TestClientsActOnAllPrimaries(t *testing.T) {
 			t.Run("rueidis", func(t *testing.T) { rueidisOnPrimaries(t, addr) })
 		})
 	}
+}
+
+func TestNodeRedisLeavesADeadLeader(t *testing.T) {
+	suite.VeryLong(t, "it waits for a failover")
+	t.Parallel()
+	node := kit.NeedNodeClients(t)
+	nodes := threeLeaders(t)
+	host, port, _ := net.SplitHostPort(nodes[0].Addr)
+	kit.RunTool(t, "", node, "../node/deadleader.js", host, port, fmt.Sprint(nodes[1].Cmd.Process.Pid))
 }
 
 func goRedisOnPrimaries(t *testing.T, addr string) {

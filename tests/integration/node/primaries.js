@@ -41,11 +41,18 @@ async function main() {
     const primaries = client.nodes("master").map((primary) => (words) => primary.call(...words));
     await check(client, primaries, (sha, key) => client.evalsha(sha, 1, key), (key) => client.fcall("get", 1, key));
   }
-  for (const useReplicas of [false, true]) {
-    const client = createCluster({ rootNodes: [{ socket: node }], useReplicas });
-    await client.connect();
-    const primaries = client.masters.map((primary) => (words) => primary.client.sendCommand(words));
-    await check(client, primaries, (sha, key) => client.evalSha(sha, { keys: [key] }), (key) => client.fCall("get", { keys: [key] }));
+  const client = createCluster({ rootNodes: [{ socket: node }] });
+  await client.connect();
+  const primaries = client.masters.map((primary) => (words) => primary.client.sendCommand(words));
+  await check(client, primaries, (sha, key) => client.evalSha(sha, { keys: [key] }), (key) => client.fCall("get", { keys: [key] }));
+
+  // This client overlooks primaries, so it only reads and writes.
+  const reader = createCluster({ rootNodes: [{ socket: node }], useReplicas: true });
+  await reader.connect();
+  for (const key of keys.slice(0, 20)) {
+    await reader.set(key, key);
+    while ((await reader.get(key)) !== key); // a replica may lag for a moment
+    await reader.del(key);
   }
 }
 
