@@ -135,7 +135,7 @@ func TestHistoryAmongHolesRefusesProducers(t *testing.T) {
 		c.Do("XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "jobs", ">")
 		added++
 	}
-	c.WantText("shorten their KEEP", "INFO checks")
+	c.WantText("keep fewer finished jobs", "INFO checks")
 	c.Want(fmt.Sprint(":", added), "XLEN", "jobs")
 	c.RunLines("XCFGSET jobs KEEP 1s")
 	addAndFinish(t, c, added)
