@@ -40,6 +40,26 @@ func TestWorkWithRenewedCertificate(t *testing.T) {
 	works("renewed")
 }
 
+// A renewal can fall between the search for the leader and the connection to it.
+func TestWorkOutlastsARefusedHandshake(t *testing.T) {
+	t.Parallel()
+	right, wrong := kit.NewCertificates(t, "worker"), kit.NewCertificates(t)
+	port, otherPort := kit.FreePort(t), kit.FreePort(t)
+	p := kit.StartStreamd(t, kit.Binary, right.Flags(port)...)
+	kit.StartStreamd(t, kit.Binary, wrong.Flags(otherPort)...)
+	connections := 0
+	link := startRoutedLink(t, func() string {
+		connections++
+		if connections%2 == 0 && connections <= 6 {
+			return "127.0.0.1:" + otherPort
+		}
+		return "127.0.0.1:" + port
+	}, 0)
+	p.Client().RunLines("XADD s * name first")
+	kit.WantRun(t, 0, "first", "work", "s", "g", "--until-empty", "--addr", link.addr, "--tls", "--cacert", right.Path("ca.crt"),
+		"--cert", right.Path("worker.crt"), "--key", right.Path("worker.key"), "--", "cat")
+}
+
 func TestLastErrorOfAPythonProgram(t *testing.T) {
 	t.Parallel()
 	p := kit.StartStreamd(t, kit.Binary)

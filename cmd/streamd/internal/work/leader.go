@@ -2,6 +2,8 @@ package work
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -30,9 +32,23 @@ func newLeaderClient(finder *connect.Client, group string) *leaderClient {
 		Addr:     o.Addr,
 		DB:       o.DB,
 		Protocol: 2,
-		Dialer:   func(ctx context.Context, _, _ string) (net.Conn, error) { return o.Dial(ctx, *c.leader.Load()) },
+		Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			conn, err := o.Dial(ctx, *c.leader.Load())
+			return conn, hideHandshake(err)
+		},
 	})
 	return c
+}
+
+// hideHandshake makes a failed TLS handshake an ordinary error, at which the worker does not end.
+// The finder has just got through, so a certificate is being renewed.
+func hideHandshake(err error) error {
+	var untrusted *tls.CertificateVerificationError
+	var op *net.OpError
+	if errors.As(err, &untrusted) || errors.As(err, &op) && op.Op == "remote error" {
+		return errors.New(err.Error())
+	}
+	return err
 }
 
 // ReloadState has nothing to do, because MasterForKey always asks.
