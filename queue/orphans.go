@@ -2,6 +2,8 @@ package queue
 
 import (
 	"context"
+	"errors"
+	"net"
 	"sync"
 	"time"
 )
@@ -11,7 +13,11 @@ const (
 	orphanWait = time.Second
 	orphanPage = 1000
 	// A message that the network cannot carry would be read first for ever, and block all others.
-	maxGiveBacks = 3
+	// So it is given back until its losses weigh maxWeight. Such a network falls silent, whereas a
+	// connection that is cut says little about the message.
+	maxWeight     = 3 * silenceWeight
+	silenceWeight = 10
+	cutWeight     = 1
 	// Messages that went to other workers stay in orphans.losses until it has this size.
 	maxLosses = 10_000
 )
@@ -25,7 +31,8 @@ type orphans struct {
 	mu       sync.Mutex
 	failedAt time.Time        // of the last read that failed; zero: no search is owed
 	searched bool             // once since then
-	losses   map[streamID]int // the lost replies of each message since it last arrived
+	weight   int              // of that failure
+	losses   map[streamID]int // the weight of each message's lost replies since it last arrived
 	singles  int              // reads that take one message, so that a large one does not take the others with it
 }
 
@@ -36,6 +43,7 @@ func (o *orphans) noteRead(reply any, err error) {
 	if err != nil && o.w.retryable(err) {
 		o.failedAt = time.Now()
 		o.searched = false
+		o.weight = weightOf(err)
 	}
 	if err == nil && o.singles > 0 {
 		o.singles--
@@ -50,6 +58,14 @@ func (o *orphans) noteRead(reply any, err error) {
 			}
 		}
 	}
+}
+
+func weightOf(err error) int {
+	var failure net.Error
+	if errors.As(err, &failure) && failure.Timeout() {
+		return silenceWeight
+	}
+	return cutWeight
 }
 
 // beginRefill takes mu, and reports whether it did. While a search is owed, only the reader reads.
@@ -155,21 +171,21 @@ func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[st
 	}
 	for _, d := range found {
 		key := streamID{s.stream, d.id}
-		o.losses[key]++
-		if o.losses[key] > 1 {
+		if o.losses[key] > 0 {
 			o.singles++
 		}
+		o.losses[key] = min(o.losses[key]+o.weight, maxWeight)
 	}
 	s.log.Info("gave back messages whose reply was lost", "count", len(found))
 	return nil
 }
 
-// mayGiveBack reports whether a message is within maxGiveBacks, and warns once if it is not.
+// mayGiveBack reports whether a message is within maxWeight, and warns once if it is not.
 func (o *orphans) mayGiveBack(s *source, id string) bool {
 	key := streamID{s.stream, id}
-	if o.losses[key] == maxGiveBacks {
+	if o.losses[key] == maxWeight {
 		o.losses[key]++
 		s.log.Warn("message never arrives, and is left to VISIBILITY", "id", id)
 	}
-	return o.losses[key] < maxGiveBacks
+	return o.losses[key] < maxWeight
 }

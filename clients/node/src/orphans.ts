@@ -1,3 +1,4 @@
+import { SilenceError } from "./connection";
 import type { Delivery } from "./delivery";
 import type { Group } from "./group";
 import type { Retrier } from "./link";
@@ -7,7 +8,11 @@ import type { Command } from "./values";
 const PAGE = 1000;
 const MAXCOUNT_AT = 5; // the index of the count in a read
 const RECHECK_MS = 1000; // by then a broken read is no longer blocked at the server
-const MAX_GIVE_BACKS = 3; // a message that the network cannot carry would be read first for ever, and block all others
+// A message that the network cannot carry would be read first for ever, and block all others. So it is given back until
+// its losses weigh MAX_WEIGHT. Such a network falls silent, whereas a connection that is cut says little about it.
+const CUT_WEIGHT = 1;
+const SILENCE_WEIGHT = 10;
+const MAX_WEIGHT = 3 * SILENCE_WEIGHT;
 const MAX_LOSSES = 10_000; // messages that went to other workers stay in the map until it has this size
 
 /** A waiting retry has no receipt. */
@@ -24,7 +29,8 @@ export class Orphans {
   #warned = false;
   #singles = 0; // reads that take one message, so that a large one does not take the others with it
   #read?: Command; // the running one
-  readonly #losses = new Map<string, number>(); // the lost replies of each message since it last arrived
+  #weight = CUT_WEIGHT; // of the last read that failed
+  readonly #losses = new Map<string, number>(); // their weight for each message since it last arrived
 
   constructor(private readonly state: State) {}
 
@@ -46,7 +52,8 @@ export class Orphans {
     for (const { group, id } of batch) this.#losses.delete(keyOf(group, id));
   }
 
-  readFailed(): void {
+  readFailed(error: Error): void {
+    this.#weight = error instanceof SilenceError ? SILENCE_WEIGHT : CUT_WEIGHT;
     this.#searchAt = performance.now();
     this.#recheckAt = this.#searchAt + RECHECK_MS;
   }
@@ -90,14 +97,14 @@ export class Orphans {
 
   #mayGiveBack(group: Group, id: string): boolean {
     const losses = this.#losses.get(keyOf(group, id)) ?? 0;
-    if (losses === MAX_GIVE_BACKS) {
-      this.#countLoss(keyOf(group, id)); // warns only once
+    if (losses === MAX_WEIGHT) {
+      this.#losses.set(keyOf(group, id), losses + 1); // warns only once
       group.log("warn", "message never arrives, and is left to VISIBILITY", { id });
     }
-    return losses < MAX_GIVE_BACKS;
+    return losses < MAX_WEIGHT;
   }
 
   #countLoss(key: string): void {
-    this.#losses.set(key, (this.#losses.get(key) ?? 0) + 1);
+    this.#losses.set(key, Math.min((this.#losses.get(key) ?? 0) + this.#weight, MAX_WEIGHT));
   }
 }

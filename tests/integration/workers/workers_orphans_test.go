@@ -2,44 +2,64 @@ package workers
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"sync/atomic"
 
 	"github.com/streamd/streamd/tests/integration/internal/kit"
+	"github.com/streamd/streamd/tests/suite"
 )
 
 // losing breaks the connection in place of the n-th reply with this message, if loses(n). It
-// returns the number of such replies.
-func (s *workerScene) losing(name string, loses func(n int64) bool) *atomic.Int64 {
+// returns the link, and the number of such replies.
+func (s *workerScene) losing(name string, loses func(n int64) bool) (*badLink, *atomic.Int64) {
 	var replies atomic.Int64
-	s.behindLink(0).breaks.Store(new(func(data []byte) bool {
+	link := s.behindLink(0)
+	link.breaks.Store(new(func(data []byte) bool {
 		return bytes.Contains(data, []byte("\r\n"+name+"\r\n$4\r\ndata")) && loses(replies.Add(1))
 	}))
 	s.set("1h")
-	return &replies
+	return link, &replies
 }
 
 // neverArrives has a message that the network cannot carry, in one reply with two others.
-func (s *workerScene) neverArrives() {
-	replies := s.losing("large", func(int64) bool { return true })
+func (s *workerScene) neverArrives() { s.alwaysLosing(true, 4) }
+
+// cutsEachConnection has a message at which a proxy ends the connection.
+func (s *workerScene) cutsEachConnection() { s.alwaysLosing(false, 31) }
+
+func (s *workerScene) alwaysLosing(silently bool, deliveries int64) {
+	link, replies := s.losing("large", func(int64) bool { return true })
+	link.hushes.Store(silently)
 	s.open("a")
 	s.add("large", "a", "a")
 	w := s.start("SLOTS=4")
 	kit.Until(s.t, "the other jobs", func() bool {
-		return s.starts() == "a 1, a 1" && strings.Contains(s.out.String(), "message never arrives") || replies.Load() > 4
+		return s.starts() == "a 1, a 1" && strings.Contains(s.out.String(), "message never arrives") || replies.Load() > deliveries
 	})
-	if n := replies.Load(); n != 4 {
-		s.t.Fatalf("the message was delivered %d times, want 4", n)
-	}
+	kit.Equal(s.t, "deliveries", replies.Load(), deliveries)
 	s.awaitPending(1)
 	s.c.Want(":1", "XACK", s.stream, "g", "0-1")
 	s.finish(w, "a 1, a 1")
 	kit.Equal(s.t, "warnings", strings.Count(s.out.String(), "message never arrives"), 1)
 }
 
-// arrivesAtLast loses three replies before each attempt of a message.
+// arrivesAtLast loses twelve replies before each attempt of a message.
 func (s *workerScene) arrivesAtLast() {
-	s.losing("poison", func(n int64) bool { return n%4 != 0 })
+	s.losing("poison", func(n int64) bool { return n%13 != 0 })
 	s.add("poison")
 	s.finish(s.start("SLOTS=1"), "poison 1, poison 2, poison 3", "poison")
+}
+
+// manyCuts loses four replies for each job. A job that was left to VISIBILITY would stay pending.
+func (s *workerScene) manyCuts() {
+	s.losing("a", func(n int64) bool { return n%5 != 0 })
+	s.open("a")
+	w := s.start("SLOTS=1")
+	jobs := suite.Scale(10, 10, 250)
+	for range jobs {
+		s.add("a")
+		s.awaitPending(0)
+	}
+	s.finish(w, strings.Join(slices.Repeat([]string{"a 1"}, jobs), ", "))
 }

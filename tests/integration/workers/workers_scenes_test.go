@@ -51,7 +51,13 @@ var workerScenes = [][]struct {
 	{
 		{"late success", (*workerScene).lateSuccess, libraryKinds},
 		{"late success at a stop", (*workerScene).lateSuccessAtStop, libraryKinds},
+		{"many cuts", (*workerScene).manyCuts, workerKinds},
+	},
+	{
 		{"never arrives", (*workerScene).neverArrives, workerKinds},
+	},
+	{
+		{"cuts each connection", (*workerScene).cutsEachConnection, libraryKinds},
 		{"arrives at last", (*workerScene).arrivesAtLast, libraryKinds},
 	},
 	{

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from logging import INFO, WARNING
 from typing import Any
 
-from redis import ResponseError
+import redis
 
 from ._group import Group
 from ._link import Retrier, code
@@ -17,7 +17,11 @@ from ._state import Delivery, State
 _PAGE = 1000
 _MAXCOUNT_AT = 5  # the index of the count in a read
 _RECHECK = 1  # seconds for which a broken read may stay blocked at the server, and take more messages
-_MAX_GIVE_BACKS = 3  # a message that the network cannot carry would be read first for ever, and block all others
+# A message that the network cannot carry would be read first for ever, and block all others. So it is given back until
+# its losses weigh _MAX_WEIGHT. Such a network falls silent, whereas a connection that is cut says little about it.
+_CUT_WEIGHT = 1
+_SILENCE_WEIGHT = 10
+_MAX_WEIGHT = 3 * _SILENCE_WEIGHT
 _MAX_LOSSES = 10_000  # messages that went to other workers stay in the counter until it has this size
 
 
@@ -27,7 +31,8 @@ class Orphans:
     def __init__(self, state: State) -> None:
         self._state = state
         self._due: list[float] = []  # the times of the searches that are owed
-        self._losses: Counter[tuple[Group, str]] = Counter()  # the lost replies of each message since it last arrived
+        self._weight = _CUT_WEIGHT  # of the last read that failed
+        self._losses: Counter[tuple[Group, str]] = Counter()  # their weight for each message since it last arrived
         self._singles = 0  # reads that take one message, so that a large one does not take the others with it
 
     def read(self, server: Retrier, *words: Any) -> Any:
@@ -53,6 +58,7 @@ class Orphans:
     def observe_read(self, error: Exception | None, failures: int) -> None:
         if error:
             self._due = [-math.inf, time.monotonic() + _RECHECK]
+            self._weight = _SILENCE_WEIGHT if isinstance(error, redis.TimeoutError) else _CUT_WEIGHT
         self._state.observe(error, failures)
 
     def search_if_due(self, server: Retrier) -> None:
@@ -67,7 +73,7 @@ class Orphans:
             for group in self._state.groups.values():
                 if count := self._give_back(server, group):
                     group.log(INFO, "gave back messages whose reply was lost", count=count)
-        except ResponseError as error:
+        except redis.ResponseError as error:
             if code(error) not in ("NOPERM", "ERR"):  # servers up to 0.7.0 answer ERR
                 raise
             self._due = []
@@ -83,15 +89,20 @@ class Orphans:
                 words = [word for pair in orphans for word in pair]
                 replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
                 count += sum(map(bool, replies))
-                self._losses.update((group, id) for id, _ in orphans)
-                self._singles += sum(self._losses[group, id] > 1 for id, _ in orphans)
+                for id, _ in orphans:
+                    self._count_loss(group, id)
         return count
 
+    def _count_loss(self, group: Group, id: str) -> None:
+        if self._losses[group, id]:
+            self._singles += 1
+        self._losses[group, id] = min(self._losses[group, id] + self._weight, _MAX_WEIGHT)
+
     def _may_give_back(self, group: Group, id: str) -> bool:
-        if self._losses[group, id] == _MAX_GIVE_BACKS:
+        if self._losses[group, id] == _MAX_WEIGHT:
             self._losses[group, id] += 1  # warns only once
             group.log(WARNING, "message never arrives, and is left to VISIBILITY", id=id)
-        return self._losses[group, id] < _MAX_GIVE_BACKS
+        return self._losses[group, id] < _MAX_WEIGHT
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
         head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due
