@@ -32,20 +32,22 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 	if err := b.memoryRefuses(c.shard.Machine, c.s.DB); err != nil && !b.passesMemory(c, spec, err) {
 		return err
 	}
+	mayJoin := b.scripts.joinsBacklog
+	if !c.s.Scripted {
+		mayJoin = memwatch.PagesFull(b.memory)
+	}
+	if mayJoin && !b.passes(c, spec, room.Full, room.Pages) {
+		return memwatch.RefuseForPages(b.memory)
+	}
 	return nil
 }
 
 // passesMemory is passes for the limit that err names.
 func (b *backPressure) passesMemory(c *call, spec *command.Spec, err error) bool {
-	stage, limit := room.Full, room.Container
-	switch {
-	case errors.Is(err, resp.ErrOOM):
-		limit = room.MaxMemory
-	case errors.Is(err, memwatch.ErrPagesFull):
-		limit = room.Pages
-		stage = memwatch.PagesStage(b.memory)
+	if errors.Is(err, resp.ErrOOM) {
+		return b.passes(c, spec, room.Full, room.MaxMemory)
 	}
-	return b.passes(c, spec, stage, limit)
+	return b.passes(c, spec, room.Full, room.Container)
 }
 
 // memoryRefuses is Watch.MemoryRefuses, or its answer at the beginning of the running transaction.
@@ -61,19 +63,26 @@ func (b *backPressure) passes(c *call, spec *command.Spec, stage room.Stage, lim
 	// Only EXEC can tell whether a transaction acknowledges, so its commands are queued until then.
 	acks := spec.Step != command.StepExec ||
 		slices.ContainsFunc(c.s.Queue, func(q session.Queued) bool { return specOf(q).Work == room.Acks })
-	runs := func(spec *command.Spec) bool {
+	runs := func(spec *command.Spec, args [][]byte) bool {
 		v := room.Decide(classOf(spec), stage, limit, callerOf(c.s))
 		return v == room.Runs ||
 			v&room.IfAcks != 0 && acks ||
 			v&room.IfUnbundled != 0 && b.space.LendsToRecords() ||
-			v&room.IfListBacklog != 0 && b.lists.hasFreed(c.shard.Machine, limit, b.memory, b.clock.uptime) ||
-			v&room.IfSmall != 0 && b.scripts.judgeAtEnd(c) ||
+			v&room.IfListBacklog != 0 && b.lists.hasFreed(c.shard.Machine, b.memory, b.clock.uptime) ||
+			v&room.IfNoBacklog != 0 && !b.joinsBacklog(c, spec, args) ||
 			v&room.IfDrains != 0 && b.drains(c)
 	}
 	if spec.Step == command.StepExec {
-		return !slices.ContainsFunc(c.s.Queue, func(q session.Queued) bool { return !runs(specOf(q)) })
+		return !slices.ContainsFunc(c.s.Queue, func(q session.Queued) bool { return !runs(specOf(q), q.Args) })
 	}
-	return runs(spec)
+	return runs(spec, c.args)
+}
+
+func (b *backPressure) joinsBacklog(c *call, spec *command.Spec, args [][]byte) bool {
+	if c.s.Scripted {
+		return b.scripts.joinsBacklog
+	}
+	return newBacklogCheck(c, b.memory).joins(spec, args)
 }
 
 // passesFullLog reports whether a write runs, or is queued, although the log of its shard refuses

@@ -61,6 +61,11 @@ func admissionColumns() []admissionColumn {
 		r.client("a").repeat(1, "RPUSH", "backlog", strings.Repeat("x", 200<<10))
 		return r
 	}
+	withBacklog := func(t *testing.T) *rig {
+		r := newRig(t)
+		r.client("a").repeat(100, "RPUSH", "jobs", strings.Repeat("x", 100<<10))
+		return r
+	}
 	return []admissionColumn{
 		{"maxmemory", single, func(r *rig) { r.talk("a: CONFIG SET maxmemory 1\na< +OK") }},
 		{"81%", single, func(r *rig) { r.fillContainer(81) }},
@@ -69,7 +74,7 @@ func admissionColumns() []admissionColumn {
 		{"85%", single, func(r *rig) { r.fillContainer(85) }},
 		{"87%", single, func(r *rig) { r.fillContainer(87) }},
 		{"91%", single, func(r *rig) { r.fillContainer(91) }},
-		{"holes", single, (*rig).fillWithHoles},
+		{"holes", withBacklog, (*rig).fillWithHoles},
 		{"disk:full", newLeaderWithDisk, func(r *rig) { r.leaveFree(100 << 20) }},
 		{"overfull", newLeaderWithDisk, func(r *rig) { r.leaveFree(10 << 20) }},
 		{"critical", single, (*rig).fillLog},

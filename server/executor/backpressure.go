@@ -52,6 +52,9 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 	if cost >= scriptedBytes && b.awaitsMemory(c, b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)) {
 		return true
 	}
+	if cost > 0 && b.spill.FillsPages() && b.awaitsMemory(c, memwatch.ErrPagesFull) {
+		return true
+	}
 	if b.admitEntries(cost) {
 		return false
 	}

@@ -2,7 +2,6 @@ package executor
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -244,7 +243,7 @@ func (ex *Executor) mayRun(sc *script.Script, spec *command.Spec) error {
 		ex.space.Payment.Arrives(room.Additions)
 		if err := ex.pressure.refuses(ex.shards[0].Machine, 0); err == resp.ErrOOM {
 			return errScriptOOM
-		} else if !errors.Is(err, memwatch.ErrPagesFull) { // the script's writes tell whether it is a producer
+		} else if err != nil {
 			return err
 		}
 	}

@@ -27,19 +27,10 @@ type scriptGrowth struct {
 	before  int64 // bytes of the shard
 	role    room.Role
 	removed bool // the script has deleted something, such as a lock
-
-	mustBeSmall bool // see room.IfSmall
-	addedBytes  int  // in the arguments of its additions
-	enqueues    bool // one of them is not of room.Records
-	keysBefore  int64
 }
 
 // note counts a write of the script. Its first command on a list or a group decides its role.
 func (g *scriptGrowth) note(c *call) {
-	if g.mustBeSmall && c.spec.Flags&command.DenyOOM != 0 {
-		g.addedBytes += textBytes(c.args)
-		g.enqueues = g.enqueues || classOf(c.spec) != room.Records
-	}
 	if g.role != room.NoJob {
 		return
 	}
@@ -73,6 +64,8 @@ type scriptBounds struct {
 	growth    scriptGrowth                 // of the running script
 	resumesAt [room.NumRoles]time.Duration // uptime at which its pause ends
 
+	joinsBacklog bool // the running script or transaction does so while the pages are full
+
 	// All scripts of a transaction are judged by the memory at its beginning.
 	sampled    bool
 	refusal    error // for their first writes
@@ -86,6 +79,7 @@ type scriptBounds struct {
 func (b *scriptBounds) sample(c *call) {
 	b.sampled = true
 	b.refusal = b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
+	b.joinsBacklog = memwatch.PagesFull(b.memory) && newBacklogCheck(c, b.memory).scriptsJoin()
 	b.dataBytes = c.shard.Machine.SizeBytes()
 	b.queueBytes = 0
 	b.grantedLog = 0
@@ -101,6 +95,9 @@ func (b *scriptBounds) sample(c *call) {
 // begin sets the allowance of a script. What its transaction has taken does not count against that.
 func (b *scriptBounds) begin(r *runningScript) {
 	b.growth = scriptGrowth{}
+	if !b.sampled {
+		b.joinsBacklog = memwatch.PagesFull(b.memory) && newBacklogCheck(r.c, b.memory).scriptJoins(r.c.args)
+	}
 	r.run.MaxBytes, r.run.MaxHeapBytes = b.memory.ScriptRoom()
 	r.grantedLog = 0
 	if b.sampled && r.run.MaxHeapBytes > 0 {
@@ -110,41 +107,17 @@ func (b *scriptBounds) begin(r *runningScript) {
 	}
 }
 
-// judgeAtEnd begins the check room.IfSmall. A transaction must not be left with only its small
-// scripts.
-func (b *scriptBounds) judgeAtEnd(c *call) bool {
-	g := &b.growth
-	g.mustBeSmall = !b.sampled
-	g.keysBefore = c.shard.Machine.Len(c.s.DB)
-	return g.mustBeSmall
-}
-
 // undoes returns the error for a finished script that has to be undone, or else nil. Its reply has
 // so many bytes.
 func (b *scriptBounds) undoes(c *call, replied int) error {
 	grown := max(c.shard.Machine.SizeBytes()-b.growth.before, 0)
 	switch {
-	case b.growth.mustBeSmall && b.growth.role != room.FinishesJob:
-		if grown > 0 && !b.isSmall(c) {
-			return memwatch.ErrPagesFull
-		}
 	case grown > 0 && b.exceeds(b.growth.role, grown):
 		return errScriptGrows
 	case b.sampled && b.memory.Ask(room.Buffers, grown+int64(replied)) != room.Granted:
 		return errScriptInExec
 	}
 	return nil
-}
-
-// isSmall lets reports of progress pass as long as jobs can be finished, or else each would fail.
-func (b *scriptBounds) isSmall(c *call) bool {
-	addsKey := c.shard.Machine.Len(c.s.DB) > b.growth.keysBefore
-	stage := memwatch.PagesStage(b.memory)
-	large := b.growth.addedBytes > room.SmallScriptBytes && (b.growth.enqueues || stage > room.Full)
-	if large || addsKey && stage == room.Critical {
-		return false
-	}
-	return b.memory.Used() <= memwatch.ScriptDataBytes(b.memory, room.FinishesJob)+room.RecordBytes
 }
 
 func (b *scriptBounds) exceeds(role room.Role, grown int64) bool {

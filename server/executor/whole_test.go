@@ -2,12 +2,10 @@ package executor_test
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/streamd/streamd/resp"
-	"github.com/streamd/streamd/server/internal/collector"
 	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 )
@@ -182,102 +180,4 @@ func TestReadOnlyTransactionGivesWay(t *testing.T) {
 	if len(replies) != 5000 || string(replies[0].Text) != value || !strings.HasPrefix(replies[4999].String(), "-OOM") {
 		t.Errorf("%d replies: %.100v", len(replies), replies[max(len(replies)-1, 0):])
 	}
-}
-
-func TestWorkersOfListsStartAmongHoles(t *testing.T) {
-	r := newRig(t, "appendonly", "no")
-	r.client("a").repeat(40_000, "SET", "cache:#", "v")
-	r.client("a").repeat(20, "RPUSH", "celery", strings.Repeat("j", 100_000))
-	r.fillWithHoles()
-	if got := r.client("a").repeat(1, "RPUSH", "celery", "job"); !strings.Contains(got, "fragmented") {
-		t.Errorf("a producer: %s", got)
-	}
-	r.talk("b: SADD bindings celery\nb< :1")
-}
-
-func TestHolesJudgeAScriptWithFlagsByItsWrites(t *testing.T) {
-	r := newRig(t, "appendonly", "no")
-	a, job := r.client("a"), strings.Repeat("j", 2000)
-	a.repeat(1, "RPUSH", "wait", "1")
-	r.fillWithHoles()
-	r.talk(`a: EVAL "#!lua\nredis.call('RPOPLPUSH','wait','active') return 1" 0` + "\na< :1")
-	r.say("a", `EVAL "#!lua\nreturn redis.call('RPUSH','wait',ARGV[1])" 0 `+job)
-	if got := fmt.Sprint(a.heard()); !strings.Contains(got, "fragmented") {
-		t.Errorf("a producer: %s", got)
-	}
-}
-
-func TestResultsThatFillHolesStopNoWorker(t *testing.T) {
-	r := newRig(t, "appendonly", "no")
-	a := r.client("a")
-	a.repeat(1, "RPUSH", "wait", "1")
-	r.fillWithHoles()
-	r.memory = r.memory * 92 / 90
-	r.tick(1100)
-	if got := a.repeat(1, "RPUSH", "wait", "2"); !strings.Contains(got, "fragmented") {
-		t.Fatalf("a producer: %s", got)
-	}
-	r.locked(func() { r.ex.Memory().CountBundles(r.memory / 10) }) // data that takes no page
-	r.tick(1100)
-	if got := cellOf(t, a.sendAs("script", "RPOPLPUSH wait active; SET lock 1")); got != "runs" {
-		t.Errorf("the end of a job: %s", got)
-	}
-	r.memory = r.memory * 90 / 99
-	r.locked(func() { r.ex.Memory().CountBundles(0) }) // a deletion that frees no page
-	r.tick(1100)
-	if got := cellOf(t, a.sendAs("script", "LREM active 1 2; HSET job:2 result 1")); got != "undone" {
-		t.Errorf("the end of a job without any page left: %s", got)
-	}
-}
-
-func TestResultIsStoredBesideRefusedProducers(t *testing.T) {
-	r, text := newRig(t, "appendonly", "no"), strings.Repeat("r", 1900)
-	a := r.client("a")
-	a.repeat(1, "XADD", "jobs", "*", "f", "v")
-	r.fillWithHoles()
-	// The stage is narrow, and the heap of the tests can move out of it.
-	atFull := func(caller, command string) string {
-		for range 20 {
-			runtime.GC()
-			r.memory = collector.ReadProcess().InUse * 1000 / 885
-			r.tick(1100)
-			reply := a.sendAs(caller, command)
-			if memwatch.PagesStage(r.ex.Memory()) == room.Full {
-				return cellOf(t, reply)
-			}
-		}
-		return "another stage"
-	}
-	for _, caller := range []string{"plain", "transaction", "script"} {
-		for command, want := range map[string]string{"XADD jobs * f ": "-", "SET result ": "runs"} {
-			if got := atFull(caller, command+text); got != want {
-				t.Errorf("%s, %s: %s, want %s", command, caller, got, want)
-			}
-		}
-	}
-}
-
-func TestHolesRefuseOnlyScriptsThatProduce(t *testing.T) {
-	r := newRig(t)
-	a, job := r.client("a"), strings.Repeat("j", 2000)
-	r.talk("a: HSET job:1 data 1\na< :1")
-	r.fillWithHoles()
-	want := func(cell, script string) {
-		t.Helper()
-		if got := cellOf(t, a.sendAs("script", script)); got != cell {
-			t.Errorf("%.60s: %s, want %s", script, got, cell)
-		}
-	}
-	want("-", "INCR id; HSET job:2 data "+job)
-	want("runs", "HSET job:1 progress 1; XADD events * progress 1")
-	want("runs", "RPUSH job:1:logs begun")
-	if got := a.sendAs("transaction", `EVAL "redis.call('INCR','id')" 0`); !strings.Contains(got, "fragmented") {
-		t.Errorf("a small part of a flow: %s", got)
-	}
-	r.locked(func() { r.ex.Memory().CountBundles(r.memory / 100 * 5) })
-	want("-", "INCR id; HSET job:2 data small")
-	want("undone", "RPOPLPUSH wait active; SET lock 1")
-	want("runs", "HSET job:1 progress "+job[:200])
-	want("runs", "LREM active 1 1; HSET job:1 result "+job)
-	r.talk("a: EXISTS id job:2\na< :0")
 }

@@ -14,7 +14,7 @@ func budgets() []mutant {
 		},
 		{
 			name: "holes refuse no producer", pkg: "server/executor", test: "TestAdmissionTable",
-			edits: []edit{{"server/internal/memwatch/pages.go", "p.fullAt = used", ""}},
+			edits: []edit{{"server/internal/memwatch/pages.go", "p.full = !p.throttle", "_ = !p.throttle"}},
 		},
 		{
 			name: "workers cannot hand on results in a full server", pkg: "server/executor", test: "TestWorkersDrainAFullServer",

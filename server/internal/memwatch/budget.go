@@ -44,19 +44,12 @@ func (w *Watch) ScriptRoom() (bytes, heapBytes int64) {
 func ScriptDataBytes(w *Watch, role room.Role) int64 {
 	b, p := w.Budget(), &w.process
 	b.ProcessBytes += max(p.Live-p.Data-w.backPressure.besides, 0)
-	if !w.pages.near || !w.pages.full(w.Used()) {
-		return role.DataBytes(b)
-	}
-	if role == room.NoJob && PagesStage(w) == room.Critical {
-		return 0
-	}
-	left := role.MaxPageBytes(w.pages.limit) - w.pages.occupied
-	return min(role.DataBytes(b), w.Used()+left, w.pages.fullAt+role.BeyondPages(w.pages.limit))
+	return role.DataBytes(b)
 }
 
 // BelowScriptBounds is a quick test that so much data is below the ScriptDataBytes of each role.
 func BelowScriptBounds(w *Watch, used int64) bool {
-	return used <= w.process.tightest.ProcessBytes && !w.pages.near
+	return used <= w.process.tightest.ProcessBytes
 }
 
 // Regains reports whether a full process holds hardly more data than it did when it became full.
@@ -65,8 +58,6 @@ func Regains(w *Watch) bool {
 	ceiling := p.tightest.ProcessBytes
 	if p.full {
 		ceiling = max(ceiling, p.fullAt)
-	} else if w.pages.fullAt > 0 {
-		ceiling = w.pages.fullAt
 	}
 	return w.Used() <= ceiling+room.RecordBytes
 }

@@ -60,7 +60,7 @@ func (w *Watch) ProcessFull() bool { return w.process.tightest.Stage(w.Used()) >
 // room.Brink. That stops all commands for a moment.
 func (w *Watch) CollectIfFull() {
 	switch p := &w.process; {
-	case p.full, w.pages.fullAt > 0:
+	case p.full, w.pages.full:
 		collector.Await()
 	case p.nearFull:
 		brink, _ := room.Brink(p.Limit)

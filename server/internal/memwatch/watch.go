@@ -89,7 +89,7 @@ func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
 		return nil
 	}
 	own, last := m.BytesOf(db), &w.heap.last
-	if limit == 0 && !w.pages.near && last.farBelow(m, db, own, process) {
+	if limit == 0 && last.farBelow(m, db, own, process) {
 		return nil
 	}
 	used := w.Used()
@@ -102,9 +102,6 @@ func (w *Watch) MemoryRefuses(m *machine.Machine, db int) error {
 		return ErrProcessFull
 	case p.lowered(p.budget, m).Stage(used) >= room.Full: // the followers of other shards cause no refusal
 		return ErrMajorityFull
-	}
-	if w.pages.near && w.pages.full(used) {
-		return w.pages.refuse(w.options.Logger)
 	}
 	return nil
 }

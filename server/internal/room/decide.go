@@ -41,7 +41,7 @@ const (
 	IfAcks                            // its transaction acknowledges an entry
 	IfUnbundled                       // the server is a node of a cluster, and has no bundles
 	IfLastRoom                        // it fits into the end of the log's last segment
-	IfSmall                           // its script runs alone and adds little, see SmallScriptBytes
+	IfNoBacklog                       // few jobs wait in its queue, see BacklogBytes
 )
 
 // Decide returns what work may do while a limit is at a stage.
@@ -53,6 +53,8 @@ func Decide(w Work, s Stage, l Limit, c Caller) Verdict {
 		return Runs
 	case l == DiskSpace:
 		return commandOnDisk(w, s, c)
+	case l == Pages:
+		return commandAmongHoles(w, c)
 	}
 	return commandInMemory(w, s, l, c)
 }
@@ -65,16 +67,6 @@ func commandInMemory(w Work, s Stage, l Limit, c Caller) Verdict {
 		return Bounded
 	case w == Deliveries, w == Changes, w == Acks, w == Deletions:
 		return Runs
-	case l == Pages && s < Critical && w != Additions && w != Records: // only producers stop
-		return Runs
-	case l == Pages && s == Full && c != Script && w == Records: // results may fit into the holes
-		return Runs
-	case l == Pages && s < Critical && c == Transaction && w == Additions:
-		return IfAcks
-	case l == Pages && s < Critical && c == Transaction:
-		return IfAcks | IfListBacklog
-	case l == Pages && c == Script && (s < Critical || w == Records):
-		return IfSmall
 	case c == Plain && (w == Redrives || w == Results || w == Starts):
 		return IfDrains
 	case l == MaxMemory: // as in Redis
@@ -85,6 +77,16 @@ func commandInMemory(w Work, s Stage, l Limit, c Caller) Verdict {
 		return IfListBacklog
 	}
 	return Stops
+}
+
+func commandAmongHoles(w Work, c Caller) Verdict {
+	switch {
+	case w == Additions && c == Transaction:
+		return IfNoBacklog | IfAcks
+	case w == Additions && c != Woken, w == Records && c == Script: // a script could go on to add jobs
+		return IfNoBacklog
+	}
+	return Runs
 }
 
 func commandOnDisk(w Work, s Stage, c Caller) Verdict {

@@ -42,19 +42,6 @@ func (r Role) DataBytes(b Budget) int64 {
 	return b.ProcessBytes + b.Limit/100*(temporaryPercent-dataPercent)
 }
 
-// SmallScriptBytes bounds the additions of a script that is not taken for a producer while the
-// Pages are full. At Full, Records alone may be larger. At Critical, it must add no key.
-const SmallScriptBytes = 1 << 10
-
-// BeyondPages returns how much scripts of a role may add once the Pages are full.
-func (r Role) BeyondPages(limit int64) int64 { return limit / 100 * jobPercent * (1 + int64(r)) }
-
-// MaxPageBytes returns the occupied pages beyond which scripts of a role add nothing, even if
-// deletions have made the data smaller.
-func (r Role) MaxPageBytes(limit int64) int64 {
-	return limit / 100 * (temporaryPercent + criticalPercent + int64(r))
-}
-
 // OvershootBytes returns by how much a script that finishes a job may exceed its DataBytes if it
 // began below them. A worker whose result is refused marks its job as failed, and that smaller
 // write must not pass instead.

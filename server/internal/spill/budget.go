@@ -135,6 +135,15 @@ func (s *Spiller) writerHasRoom(rewrite bool) bool {
 // Spills reports whether old entries move to disk.
 func (s *Spiller) Spills() bool { return s.budget.setting > 0 && s.store.WriteError() == nil }
 
+// FillsPages reports whether the occupied pages are full, and entries are worth moving to disk.
+func (s *Spiller) FillsPages() bool {
+	if !s.active || !memwatch.PagesFull(s.options.Memory) {
+		return false
+	}
+	_, excess := s.entryBytes()
+	return excess > room.BacklogBytes(s.options.MemoryLimit())
+}
+
 // MakeRoom is called when a command lacks memory. It shrinks the cache and moves entries to disk.
 // It reports whether the command should try again after Poll; otherwise no more entries can move to
 // disk.
@@ -145,7 +154,7 @@ func (s *Spiller) MakeRoom() bool {
 	}
 	s.divideMemory(s.scan.wanted)
 	s.weigh()
-	fragmented := memwatch.PagesStage(memory) >= room.Full
+	fragmented := memwatch.PagesFull(memory)
 	if memory.Used()-s.store.PendingBytes() > memory.Most() || fragmented && s.store.PendingBytes() == 0 {
 		b.exhausted = true
 		s.makeBundles()

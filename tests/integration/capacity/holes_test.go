@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -89,20 +90,20 @@ func TestEntriesLeaveAFragmentedMemory(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
 	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t, "--stream-memory", "128mb")
 	makeHoles(c, 175<<20)
-	job := []string{"XADD", "jobs", "*", "f", strings.Repeat("v", holesJobBytes)}
+	job := []string{"XADD", "jobs", "MAXLEN", "1000000", "*", "f", strings.Repeat("v", holesJobBytes)}
 	for range 1500 {
 		c.runTogether(slices.Repeat([][]string{job}, 20))
 	}
 	c.Want(":30000", "XLEN", "jobs")
 }
 
-// keptQueueAmongHoles caches so many keys in 256 MiB, deletes three quarters, and creates a queue.
-func keptQueueAmongHoles(t *testing.T, cached int) *leaderClient {
+// queueAmongHoles caches so many keys in 256 MiB, deletes three quarters, and creates a queue.
+func queueAmongHoles(t *testing.T, cached int, keep string) *leaderClient {
 	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t)
 	keys := rand.New(rand.NewPCG(1, 1)).Perm(cached)
 	onCache(c, slices.Sorted(slices.Values(keys)), "SET", strings.Repeat("v", 1000))
 	onCache(c, keys[:len(keys)*3/4], "DEL")
-	c.RunLines("XGROUP CREATE jobs g 0 MKSTREAM", "XCFGSET jobs KEEP 1d")
+	c.RunLines("XGROUP CREATE jobs g 0 MKSTREAM", "XCFGSET jobs KEEP "+keep)
 	return c
 }
 
@@ -123,19 +124,33 @@ func addAndFinish(t *testing.T, c *leaderClient, jobs int) {
 // The history reaches the size at which KEEP gives way only with 94 % of the pages occupied.
 func TestDrainedQueueAmongHolesTakesJobs(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
-	addAndFinish(t, keptQueueAmongHoles(t, 145_000), 12_000)
+	addAndFinish(t, queueAmongHoles(t, 145_000, "1d"), 12_000)
+}
+
+// Neither a cap that lies just beyond full pages stops a queue, nor the results of its jobs.
+func TestCappedQueueAmongHolesTakesJobs(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	c := queueAmongHoles(t, 160_000, "forever")
+	job := strings.Repeat("v", holesJobBytes)
+	for n := range 14_000 {
+		id := fmt.Sprint(n+1, "-0")
+		c.Want(strconv.Quote(id), "XADD", "jobs", "MAXLEN", "~", "7000", id, "f", job)
+		c.Do("XREADGROUP", "GROUP", "g", "c", "STREAMS", "jobs", ">")
+		c.Want("+OK", "SET", fmt.Sprint("result:", n%100), job)
+		c.Want(":1", "XACK", "jobs", "g", id)
+	}
+	c.WantText("fragmented", "INFO checks")
 }
 
 // That size would not fit into the container. The test follows the advice of the finding.
-func TestHistoryAmongHolesRefusesProducers(t *testing.T) {
+func TestHistoryAmongHolesIsReported(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
-	c := keptQueueAmongHoles(t, 175_000)
+	c := queueAmongHoles(t, 175_000, "1d")
 	added := 0
-	for c.Do("XADD", "jobs", "*", "f", strings.Repeat("v", holesJobBytes)).Err() == nil {
-		c.Do("XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "jobs", ">")
-		added++
+	for !strings.Contains(c.Do("INFO", "checks").String(), "keep fewer finished jobs") {
+		addAndFinish(t, c, 100)
+		added += 100
 	}
-	c.WantText("keep fewer finished jobs", "INFO checks")
 	c.Want(fmt.Sprint(":", added), "XLEN", "jobs")
 	c.RunLines("XCFGSET jobs KEEP 1s")
 	addAndFinish(t, c, added)
