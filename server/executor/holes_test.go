@@ -52,6 +52,8 @@ func TestHolesRefuseOnlyJobsThatJoinABacklog(t *testing.T) {
 	for _, key := range []string{"behind", "drained", "unread", "capped"} {
 		a.repeat(100, "XADD", key, "*", "f", holesJob)
 	}
+	a.repeat(1, "XADD", "behind", "9999999999999-0", "f", "v")
+	r.talk("a: XDEL behind 9999999999999-0\na< :1") // XINFO no longer knows the lag
 	r.talk("a: XGROUP CREATE drained g $\na< +OK")
 	r.talk("a: XCFGSET capped MAXLEN 1000\na< +OK")
 	r.fillWithHoles()

@@ -79,8 +79,7 @@ func (b backlogCheck) hasBacklog(o *machine.Object, recordBytes int) bool {
 	entryBytes := o.Stream.ResidentBytes() / o.Stream.Len()
 	allBehind := true
 	o.Groups.Ascend(func(g *groups.Group) bool {
-		lag, _ := g.Lag(o.Stream)
-		allBehind = lag*entryBytes > b.maxBytes
+		allBehind = g.NumUnread(o.Stream)*entryBytes > b.maxBytes
 		return allBehind
 	})
 	return allBehind
