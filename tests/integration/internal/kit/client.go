@@ -39,6 +39,7 @@ func (p *Process) Client() *Client {
 // Send sends a command without waiting for its reply.
 func (c *Client) Send(words ...string) {
 	c.T.Helper()
+	_ = c.Conn.SetWriteDeadline(time.Now().Add(ReplyTimeout))
 	if _, err := c.Conn.Write(resp.AppendRequest(nil, words...)); err != nil {
 		c.T.Fatal(err)
 	}
