@@ -32,11 +32,11 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 	if err := b.memoryRefuses(c.shard.Machine, c.s.DB); err != nil && !b.passesMemory(c, spec, err) {
 		return err
 	}
-	mayJoin := b.scripts.joinsBacklog
+	mayRefuse := b.scripts.growsBacklog
 	if !c.s.Scripted {
-		mayJoin = memwatch.PagesFull(b.memory)
+		mayRefuse = b.backlogs.watched()
 	}
-	if mayJoin && !b.passes(c, spec, room.Full, room.Pages) {
+	if mayRefuse && !b.passes(c, spec, room.Full, room.Pages) {
 		return memwatch.RefuseForPages(b.memory)
 	}
 	return nil
@@ -69,20 +69,13 @@ func (b *backPressure) passes(c *call, spec *command.Spec, stage room.Stage, lim
 			v&room.IfAcks != 0 && acks ||
 			v&room.IfUnbundled != 0 && b.space.LendsToRecords() ||
 			v&room.IfListBacklog != 0 && b.lists.hasFreed(c.shard.Machine, b.memory, b.clock.uptime) ||
-			v&room.IfNoBacklog != 0 && !b.joinsBacklog(c, spec, args) ||
+			v&room.IfNoBacklog != 0 && !c.s.Scripted && !b.backlogs.refuses(c, spec, args) ||
 			v&room.IfDrains != 0 && b.drains(c)
 	}
 	if spec.Step == command.StepExec {
 		return !slices.ContainsFunc(c.s.Queue, func(q session.Queued) bool { return !runs(specOf(q), q.Args) })
 	}
 	return runs(spec, c.args)
-}
-
-func (b *backPressure) joinsBacklog(c *call, spec *command.Spec, args [][]byte) bool {
-	if c.s.Scripted {
-		return b.scripts.joinsBacklog
-	}
-	return newBacklogCheck(c, b.memory).joins(spec, args)
 }
 
 // passesFullLog reports whether a write runs, or is queued, although the log of its shard refuses

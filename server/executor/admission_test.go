@@ -63,7 +63,7 @@ func admissionColumns() []admissionColumn {
 	}
 	withBacklog := func(t *testing.T) *rig {
 		r := newRig(t)
-		r.client("a").repeat(100, "RPUSH", "jobs", strings.Repeat("x", 100<<10))
+		r.client("a").repeat(50, "RPUSH", "jobs", strings.Repeat("x", 400<<10))
 		return r
 	}
 	return []admissionColumn{
@@ -74,7 +74,10 @@ func admissionColumns() []admissionColumn {
 		{"85%", single, func(r *rig) { r.fillContainer(85) }},
 		{"87%", single, func(r *rig) { r.fillContainer(87) }},
 		{"91%", single, func(r *rig) { r.fillContainer(91) }},
-		{"holes", withBacklog, (*rig).fillWithHoles},
+		{"holes", withBacklog, func(r *rig) {
+			r.fillWithHoles()
+			r.client("a").repeat(5, "RPUSH", "jobs", "#") // as far as it may grow
+		}},
 		{"disk:full", newLeaderWithDisk, func(r *rig) { r.leaveFree(100 << 20) }},
 		{"overfull", newLeaderWithDisk, func(r *rig) { r.leaveFree(10 << 20) }},
 		{"critical", single, (*rig).fillLog},

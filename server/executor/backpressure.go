@@ -28,6 +28,7 @@ type backPressure struct {
 	space      *diskwatch.Watch
 	shedding   *shedding
 	lists      listBacklog
+	backlogs   backlogs
 	scripts    scriptBounds
 	sooner     func()       // see Options.Sooner
 	background func(func()) // see Options.Background

@@ -8,8 +8,8 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-// holesJob is so large that a hundred are a backlog.
-var holesJob = strings.Repeat("j", 100<<10)
+// holesJob is so large that ninety are a large backlog.
+var holesJob = strings.Repeat("j", 250<<10)
 
 // wantAmongHoles sends each row as one command or script, or as a transaction if it has several.
 // JOB stands for holesJob, _ for a space inside a word, and ~ for a new line.
@@ -42,28 +42,36 @@ const (
 	finishScript = "EVAL redis.call('LREM','active',1,1)_redis.call('SET','result',ARGV[1]) 1 ids JOB"
 )
 
-func TestHolesRefuseOnlyJobsThatJoinABacklog(t *testing.T) {
+func TestHolesRefuseOnlyAGrowingBacklog(t *testing.T) {
 	r := newRig(t, "appendonly", "no")
 	a := r.client("a")
 	r.talk("a: XGROUP CREATE behind g 0 MKSTREAM\na< +OK")
 	r.talk("a: XGROUP CREATE drained abandoned 0 MKSTREAM\na< +OK")
-	a.repeat(100, "RPUSH", "ids", "#")
-	a.repeat(100, "RPUSH", "list", holesJob)
-	for _, key := range []string{"behind", "drained", "unread", "capped"} {
-		a.repeat(100, "XADD", key, "*", "f", holesJob)
+	for range 90 { // a pipeline would leave large buffers, which could be freed later
+		a.repeat(1, "RPUSH", "ids", "1")
+		a.repeat(1, "RPUSH", "list", holesJob)
+		for _, key := range []string{"behind", "drained", "unread", "capped"} {
+			a.repeat(1, "XADD", key, "*", "f", holesJob)
+		}
 	}
 	a.repeat(1, "XADD", "behind", "9999999999999-0", "f", "v")
 	r.talk("a: XDEL behind 9999999999999-0\na< :1") // XINFO no longer knows the lag
 	r.talk("a: XGROUP CREATE drained g $\na< +OK")
 	r.talk("a: XCFGSET capped MAXLEN 1000\na< +OK")
 	r.fillWithHoles()
+	wantAmongHoles(t, a, false, // the lengths are noted
+		"RPUSH list 1",
+		"XADD behind * f v",
+		"XADD unread * f v",
+		fmt.Sprintf(addScript, "ids", "job"),
+	)
 
 	wantAmongHoles(t, a, true,
 		"RPUSH list 1",
 		"XADD behind * f v",
 		"XADD behind MAXLEN 1000 * f v",
 		"XADD unread * f v",
-		"SET refused JOB; RPUSH ids 1",
+		"MSET refused JOB too JOB; RPUSH ids 1",
 		fmt.Sprintf(addScript, "ids", "refused"),
 		fmt.Sprintf(addScript, "empty", "refused")+"; "+fmt.Sprintf(addScript, "ids", "refused"),
 		"EVAL #!lua~redis.call('XADD',KEYS[1],'*','f','v') 1 behind",
@@ -81,9 +89,15 @@ func TestHolesRefuseOnlyJobsThatJoinABacklog(t *testing.T) {
 		"XACK behind g 1-1; XADD behind * f v",
 		fmt.Sprintf(addScript, "short", "job"),
 		"SET beside 1; "+fmt.Sprintf(addScript, "ids", "job"),
+		"RPOP ids",
 		"EVAL redis.call('XADD',KEYS[1],'MAXLEN',1000,'*','progress',1) 1 unread",
 		finishScript,
 	)
+
+	for range 3 { // workers replace their jobs
+		wantAmongHoles(t, a, false, "LPOP list", "RPUSH list JOB", "LPOP ids", fmt.Sprintf(addScript, "ids", "job"))
+	}
+	wantAmongHoles(t, a, true, "RPUSH list 1")
 
 	r.talk("a: XGROUP SETID behind g $\na< +OK")
 	r.talk("a: LTRIM ids 0 0\na< +OK")

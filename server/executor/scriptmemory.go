@@ -61,10 +61,11 @@ const (
 type scriptBounds struct {
 	memory    *memwatch.Watch
 	clock     *batchClock
+	backlogs  *backlogs
 	growth    scriptGrowth                 // of the running script
 	resumesAt [room.NumRoles]time.Duration // uptime at which its pause ends
 
-	joinsBacklog bool // the running script or transaction does so while the pages are full
+	growsBacklog bool // the running script or transaction has failed room.IfNoBacklog
 
 	// All scripts of a transaction are judged by the memory at its beginning.
 	sampled    bool
@@ -79,7 +80,7 @@ type scriptBounds struct {
 func (b *scriptBounds) sample(c *call) {
 	b.sampled = true
 	b.refusal = b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
-	b.joinsBacklog = memwatch.PagesFull(b.memory) && newBacklogCheck(c, b.memory).scriptsJoin()
+	b.growsBacklog = b.backlogs.watched() && b.backlogs.refusesScripts(c)
 	b.dataBytes = c.shard.Machine.SizeBytes()
 	b.queueBytes = 0
 	b.grantedLog = 0
@@ -96,7 +97,7 @@ func (b *scriptBounds) sample(c *call) {
 func (b *scriptBounds) begin(r *runningScript) {
 	b.growth = scriptGrowth{}
 	if !b.sampled {
-		b.joinsBacklog = memwatch.PagesFull(b.memory) && newBacklogCheck(r.c, b.memory).scriptJoins(r.c.args)
+		b.growsBacklog = b.backlogs.watched() && b.backlogs.refuses(r.c, r.c.spec, r.c.args)
 	}
 	r.run.MaxBytes, r.run.MaxHeapBytes = b.memory.ScriptRoom()
 	r.grantedLog = 0

@@ -13,7 +13,7 @@ func budgets() []mutant {
 			edits: []edit{{"server/executor/execroom.go", "large || x.mayOverflow(s)", "large"}},
 		},
 		{
-			name: "holes refuse no producer", pkg: "server/executor", test: "TestAdmissionTable",
+			name: "holes refuse no producer", pkg: "server/executor", test: "TestHolesRefuseOnlyAGrowingBacklog",
 			edits: []edit{{"server/internal/memwatch/pages.go", "p.full = !p.throttle", "_ = !p.throttle"}},
 		},
 		{

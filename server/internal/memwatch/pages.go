@@ -9,8 +9,7 @@ import (
 	"github.com/streamd/streamd/server/internal/room"
 )
 
-// ErrPagesFull answers jobs that would join a backlog while the occupied pages nearly fill the
-// container.
+// ErrPagesFull answers the producers of a backlog while the occupied pages nearly fill the container.
 const ErrPagesFull resp.Error = "OOM command not allowed when the process takes nearly all memory of its container or machine, " +
 	"which is fragmented." + oom.Quote
 
@@ -18,10 +17,11 @@ const ErrPagesFull resp.Error = "OOM command not allowed when the process takes 
 type pageWatch struct {
 	limit int64
 
-	full     bool
-	occupied int64 // an estimate
-	near     bool  // that is over half of the limit
-	live     int64 // bytes of the heap at the last collection
+	full      bool  // after a collection
+	mayBeFull bool  // by the estimate
+	occupied  int64 // an estimate
+	near      bool  // that is over half of the limit
+	live      int64 // bytes of the heap at the last collection
 
 	// Sizes of the keys and values.
 	collected int64 // at the last collection
@@ -43,6 +43,7 @@ func (p *pageWatch) measure(used int64) (fit bool) {
 	p.occupied = min(inUse-heap.More()+max(used-p.collected, 0), inUse)
 	fit = p.limit == 0 || inUse <= p.maxBytes(used)
 	p.full = p.full && !fit
+	p.mayBeFull = p.full || !fit && p.occupied > p.maxBytes(used)
 	p.near = p.limit > 0 && p.occupied > p.limit/2 || p.full
 	return fit
 }
@@ -63,25 +64,24 @@ func NoteKeep(w *Watch, sheds bool) {
 	}
 }
 
-// PagesFull reports whether room.Pages are full. It costs nothing far from the limit.
-func PagesFull(w *Watch) bool { return w.pages.near && w.pages.review(w.Used()) }
+// PagesMayBeFull estimates whether room.Pages are full. It costs nothing far from the limit.
+func PagesMayBeFull(w *Watch) bool { return w.pages.near && w.pages.estimate(w) }
 
-// review renews p.full once a millisecond. The estimate decides only when to collect, so a refusal
-// never rests on garbage.
-func (p *pageWatch) review(used int64) bool {
-	nowMS := time.Now().UnixMilli()
-	if nowMS == p.checkedMS {
-		return p.full
+func (p *pageWatch) estimate(w *Watch) bool {
+	if nowMS := time.Now().UnixMilli(); nowMS != p.checkedMS {
+		p.checkedMS = nowMS
+		p.measure(w.Used())
 	}
-	p.checkedMS = nowMS
-	fits := func() bool { return p.measure(used) }
-	if fits() {
-		return false
-	}
-	mayRise := !p.full && p.occupied > p.maxBytes(used)
-	mayFall := p.full && p.occupied-max(p.collected-used, 0) <= p.maxBytes(used)
-	if mayRise || mayFall {
-		p.full = !p.throttle.Retry(collector.Collect, fits)
+	return p.mayBeFull
+}
+
+// PagesFull confirms PagesMayBeFull, so that no refusal rests on garbage. It may stop all commands
+// for a collection.
+func PagesFull(w *Watch) bool {
+	p, used := &w.pages, w.Used()
+	mayFit := !p.full || p.occupied-max(p.collected-used, 0) <= p.maxBytes(used)
+	if p.mayBeFull && mayFit {
+		p.full = !p.throttle.Retry(collector.Collect, func() bool { return p.measure(used) })
 	}
 	return p.full
 }
@@ -94,16 +94,19 @@ const refusalShownMS = 10_000
 func RefuseForPages(w *Watch) error {
 	p := &w.pages
 	if p.checkedMS-p.refusedMS > refusalShownMS {
-		w.options.Logger.Warn("the memory is fragmented: jobs that would join a backlog are refused",
+		w.options.Logger.Warn("the memory is fragmented: a backlog cannot grow",
 			"keys", w.Used(), "occupied", p.occupied, "limit", p.limit)
 	}
 	p.refusedMS = p.checkedMS
 	return ErrPagesFull
 }
 
-// Fragmented reports whether the pages are full, or have just refused a producer.
+// Fragmented reports whether the pages refuse a backlog, or leave no room for room.Registrations.
 func Fragmented(w *Watch) bool {
-	return !w.ProcessFull() && (w.pages.full || time.Now().UnixMilli()-w.pages.refusedMS < refusalShownMS)
+	p := &w.pages
+	refuses := p.full || time.Now().UnixMilli()-p.refusedMS < refusalShownMS
+	fills := p.mayBeFull && !room.ResultFits(p.limit, p.occupied, room.Registrations.SpareBytes(p.limit))
+	return (refuses || fills) && !w.ProcessFull()
 }
 
 // SurelyFits reports whether so many bytes fit with much to spare. It measures nothing.

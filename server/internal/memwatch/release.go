@@ -78,7 +78,7 @@ func (w *Watch) giveBack(used int64, h collector.Heap, age time.Duration) {
 	}
 	deleted := h.Live >= 2*minGarbage && h.Live >= 4*used && h.Live > w.heap.stays.Load()+minGarbage
 	written := calm && h.More()+h.Free > max(minGarbage/2, h.Live/8)
-	lacks := w.process.full || w.pages.full || w.reservations.refused.Load()
+	lacks := w.process.full || w.pages.mayBeFull || w.reservations.refused.Load()
 	if !deleted && !written && w.heap.released < max(2*minGarbage, used) && !lacks {
 		return
 	}

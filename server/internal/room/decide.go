@@ -41,7 +41,7 @@ const (
 	IfAcks                            // its transaction acknowledges an entry
 	IfUnbundled                       // the server is a node of a cluster, and has no bundles
 	IfLastRoom                        // it fits into the end of the log's last segment
-	IfNoBacklog                       // few jobs wait in its queue, see BacklogBytes
+	IfNoBacklog                       // it makes no large backlog grow, see BacklogBytes
 )
 
 // Decide returns what work may do while a limit is at a stage.

@@ -13,11 +13,15 @@ func PageBytes(limit int64) int64 {
 // at a size that lies `distance` bytes ahead. The data may grow to that size if the process can
 // live there at all.
 func KeptPageBytes(limit, distance int64) int64 {
-	if -distance > BacklogBytes(limit) { // KEEP has not ended it
+	if -distance > SlackBytes(limit) { // KEEP has not ended it
 		return 0
 	}
 	return limit - max(distance, -distance)
 }
 
-// BacklogBytes returns the size from which the waiting jobs of a queue fail IfNoBacklog.
-func BacklogBytes(limit int64) int64 { return limit / 100 * jobPercent / 2 }
+// BacklogBytes returns the size from which a backlog may fail IfNoBacklog. A smaller one fits between
+// PageBytes and the end of ResultFits.
+func BacklogBytes(limit int64) int64 { return limit / 100 * (criticalPercent + 1) }
+
+// SlackBytes returns a size that makes no difference to the pages.
+func SlackBytes(limit int64) int64 { return limit / 100 * jobPercent / 2 }

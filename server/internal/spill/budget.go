@@ -137,11 +137,11 @@ func (s *Spiller) Spills() bool { return s.budget.setting > 0 && s.store.WriteEr
 
 // FillsPages reports whether the occupied pages are full, and entries are worth moving to disk.
 func (s *Spiller) FillsPages() bool {
-	if !s.active || !memwatch.PagesFull(s.options.Memory) {
+	if !s.active || !memwatch.PagesMayBeFull(s.options.Memory) {
 		return false
 	}
 	_, excess := s.entryBytes()
-	return excess > room.BacklogBytes(s.options.MemoryLimit())
+	return excess > room.SlackBytes(s.options.MemoryLimit())
 }
 
 // MakeRoom is called when a command lacks memory. It shrinks the cache and moves entries to disk.
@@ -154,7 +154,7 @@ func (s *Spiller) MakeRoom() bool {
 	}
 	s.divideMemory(s.scan.wanted)
 	s.weigh()
-	fragmented := memwatch.PagesFull(memory)
+	fragmented := memwatch.PagesMayBeFull(memory)
 	if memory.Used()-s.store.PendingBytes() > memory.Most() || fragmented && s.store.PendingBytes() == 0 {
 		b.exhausted = true
 		s.makeBundles()

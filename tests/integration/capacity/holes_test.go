@@ -76,6 +76,23 @@ func TestHolesRefuseProducersFirst(t *testing.T) {
 	}
 }
 
+// Each job is replaced by the next one, as in Celery's chains.
+func TestChainsGoOnBesideRefusedProducers(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t)
+	makeHoles(c, 128<<20)
+	addUntilRefused(c, "RPUSH jobs", holesJobBytes)
+	c.WantText("fragmented", "INFO checks")
+	c.mayLackMemory = false
+	for n := range 5000 {
+		c.runTogether([][]string{
+			{"LPOP", "jobs"},
+			{"SET", fmt.Sprint("result:", n), "done"},
+			{"RPUSH", "jobs", strings.Repeat("w", holesJobBytes)},
+		})
+	}
+}
+
 func TestCacheRefillsItsHoles(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
 	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t, "--auto-aof-rewrite-percentage", "0")
