@@ -63,7 +63,7 @@ func admissionColumns() []admissionColumn {
 	}
 	withBacklog := func(t *testing.T) *rig {
 		r := newRig(t)
-		r.client("a").repeat(50, "RPUSH", "jobs", strings.Repeat("x", 400<<10))
+		r.client("a").repeat(50, "RPUSH", "jobs", strings.Repeat("x", 800<<10))
 		return r
 	}
 	return []admissionColumn{

@@ -9,7 +9,7 @@ import (
 )
 
 // holesJob is so large that ninety are a large backlog.
-var holesJob = strings.Repeat("j", 250<<10)
+var holesJob = strings.Repeat("j", 500<<10)
 
 // wantAmongHoles sends each row as one command or script, or as a transaction if it has several.
 // JOB stands for holesJob, _ for a space inside a word, and ~ for a new line.
