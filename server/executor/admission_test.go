@@ -77,6 +77,7 @@ func admissionColumns() []admissionColumn {
 		{"holes", withBacklog, func(r *rig) {
 			r.fillWithHoles()
 			r.client("a").repeat(5, "RPUSH", "jobs", "#") // as far as it may grow
+			r.growData()
 		}},
 		{"disk:full", newLeaderWithDisk, func(r *rig) { r.leaveFree(100 << 20) }},
 		{"overfull", newLeaderWithDisk, func(r *rig) { r.leaveFree(10 << 20) }},
@@ -109,6 +110,11 @@ func (r *rig) fillWithHoles() {
 	runtime.GC() // empties the pools
 	r.memory = collector.ReadProcess().InUse * 100 / 92
 	r.tick(1100)
+}
+
+// growData lets the data seem to be larger by a fiftieth of the container.
+func (r *rig) growData() {
+	r.locked(func() { r.ex.Memory().CountBundles(r.memory / 50) })
 }
 
 type groupWithLog struct{ *group }

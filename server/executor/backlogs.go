@@ -16,12 +16,17 @@ import (
 // taken some jobs then.
 const backlogSlack = 100
 
-// backlogs makes the check room.IfNoBacklog. It refuses only the growth of a large backlog. So a
-// drained queue goes on, and so does a worker that replaces its job by the next one.
+// backlogs makes the check room.IfNoBacklog. It refuses only a large backlog that has grown, and
+// the data with it. So a drained queue goes on, and so does a worker that replaces its job by others.
 type backlogs struct {
 	memory *memwatch.Watch
-	// maxJobs has the length up to which each large backlog may grow while the pages stay full.
-	maxJobs map[backlogName]int64
+	bounds map[backlogName]backlogBound // of the large ones, while the pages stay full
+}
+
+// backlogBound lies just beyond what there was when the pages became full.
+type backlogBound struct {
+	jobs      int64
+	dataBytes int64 // of the whole server
 }
 
 type backlogName struct {
@@ -34,7 +39,7 @@ func (b *backlogs) watched() bool {
 	if memwatch.PagesMayBeFull(b.memory) {
 		return true
 	}
-	b.maxJobs = nil
+	b.bounds = nil
 	return false
 }
 
@@ -83,24 +88,25 @@ func (b *backlogs) scriptGrows(c *call, _ *command.Spec, args [][]byte) bool {
 	})
 }
 
-// outgrows reports whether a backlog is large, and longer than it was when the pages became full.
+// outgrows reports whether a backlog is large, and beyond both parts of its bound.
 func (b *backlogs) outgrows(c *call, key []byte, jobs, bytes int64) bool {
 	name := backlogName{c.s.DB, string(key)}
-	maxJobs, known := b.maxJobs[name]
-	if jobs < maxJobs/2 { // workers have drained it, and other data may have taken its room
-		delete(b.maxJobs, name)
+	bound, known := b.bounds[name]
+	if jobs < bound.jobs/2 { // workers have drained it, and other data may have taken its room
+		delete(b.bounds, name)
 		known = false
 	}
-	if bytes <= room.BacklogBytes(b.memory.OwnBudget().Limit) {
+	limit := b.memory.OwnBudget().Limit
+	if bytes <= room.BacklogBytes(limit) {
 		return false
 	}
 	if known {
-		return jobs > maxJobs
+		return jobs > bound.jobs && b.memory.Used() > bound.dataBytes
 	}
-	if b.maxJobs == nil {
-		b.maxJobs = map[backlogName]int64{}
+	if b.bounds == nil {
+		b.bounds = map[backlogName]backlogBound{}
 	}
-	b.maxJobs[name] = jobs + jobs/backlogSlack
+	b.bounds[name] = backlogBound{jobs + jobs/backlogSlack, b.memory.Used() + room.SlackBytes(limit)}
 	return false
 }
 

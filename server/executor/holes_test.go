@@ -65,6 +65,8 @@ func TestHolesRefuseOnlyAGrowingBacklog(t *testing.T) {
 		"XADD unread * f v",
 		fmt.Sprintf(addScript, "ids", "job"),
 	)
+	wantAmongHoles(t, a, false, "RPUSH list 2", "RPOP list") // the data has not grown
+	r.growData()
 
 	wantAmongHoles(t, a, true,
 		"RPUSH list 1",
