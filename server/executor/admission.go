@@ -7,7 +7,6 @@ import (
 	"github.com/streamd/streamd/resp"
 	"github.com/streamd/streamd/server/command"
 	"github.com/streamd/streamd/server/internal/diskwatch"
-	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine"
 	"github.com/streamd/streamd/server/session"
@@ -31,13 +30,6 @@ func (b *backPressure) roomToAdd(c *call, spec *command.Spec) error {
 	}
 	if err := b.memoryRefuses(c.shard.Machine, c.s.DB); err != nil && !b.passesMemory(c, spec, err) {
 		return err
-	}
-	mayRefuse := b.scripts.growsBacklog
-	if !c.s.Scripted {
-		mayRefuse = b.backlogs.watched()
-	}
-	if mayRefuse && !b.passes(c, spec, room.Full, room.Pages) {
-		return memwatch.RefuseForPages(b.memory)
 	}
 	return nil
 }
@@ -63,19 +55,18 @@ func (b *backPressure) passes(c *call, spec *command.Spec, stage room.Stage, lim
 	// Only EXEC can tell whether a transaction acknowledges, so its commands are queued until then.
 	acks := spec.Step != command.StepExec ||
 		slices.ContainsFunc(c.s.Queue, func(q session.Queued) bool { return specOf(q).Work == room.Acks })
-	runs := func(spec *command.Spec, args [][]byte) bool {
+	runs := func(spec *command.Spec) bool {
 		v := room.Decide(classOf(spec), stage, limit, callerOf(c.s))
 		return v == room.Runs ||
 			v&room.IfAcks != 0 && acks ||
 			v&room.IfUnbundled != 0 && b.space.LendsToRecords() ||
 			v&room.IfListBacklog != 0 && b.lists.hasFreed(c.shard.Machine, b.memory, b.clock.uptime) ||
-			v&room.IfNoBacklog != 0 && !c.s.Scripted && !b.backlogs.refuses(c, spec, args) ||
 			v&room.IfDrains != 0 && b.drains(c)
 	}
 	if spec.Step == command.StepExec {
-		return !slices.ContainsFunc(c.s.Queue, func(q session.Queued) bool { return !runs(specOf(q), q.Args) })
+		return !slices.ContainsFunc(c.s.Queue, func(q session.Queued) bool { return !runs(specOf(q)) })
 	}
-	return runs(spec, c.args)
+	return runs(spec)
 }
 
 // passesFullLog reports whether a write runs, or is queued, although the log of its shard refuses

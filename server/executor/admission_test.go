@@ -12,7 +12,6 @@ import (
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/internal/journal"
-	"github.com/streamd/streamd/server/internal/collector"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/admission.txt")
@@ -61,11 +60,6 @@ func admissionColumns() []admissionColumn {
 		r.client("a").repeat(1, "RPUSH", "backlog", strings.Repeat("x", 200<<10))
 		return r
 	}
-	withBacklog := func(t *testing.T) *rig {
-		r := newRig(t)
-		r.client("a").repeat(50, "RPUSH", "jobs", strings.Repeat("x", 800<<10))
-		return r
-	}
 	return []admissionColumn{
 		{"maxmemory", single, func(r *rig) { r.talk("a: CONFIG SET maxmemory 1\na< +OK") }},
 		{"81%", single, func(r *rig) { r.fillContainer(81) }},
@@ -74,11 +68,6 @@ func admissionColumns() []admissionColumn {
 		{"85%", single, func(r *rig) { r.fillContainer(85) }},
 		{"87%", single, func(r *rig) { r.fillContainer(87) }},
 		{"91%", single, func(r *rig) { r.fillContainer(91) }},
-		{"holes", withBacklog, func(r *rig) {
-			r.fillWithHoles()
-			r.client("a").repeat(5, "RPUSH", "jobs", "#") // as far as it may grow
-			r.growData()
-		}},
 		{"disk:full", newLeaderWithDisk, func(r *rig) { r.leaveFree(100 << 20) }},
 		{"overfull", newLeaderWithDisk, func(r *rig) { r.leaveFree(10 << 20) }},
 		{"critical", single, (*rig).fillLog},
@@ -94,27 +83,6 @@ func (r *rig) fillContainer(percent int64) {
 	r.locked(func() { r.ex.Memory().CountBundles(containerBytes / 100 * percent) })
 	runtime.GC()
 	r.tick(1100)
-}
-
-// fillWithHoles leaves a heap whose pages take 92 % of the container, although few bytes are live.
-func (r *rig) fillWithHoles() {
-	values := make([][]byte, 100_000)
-	for i := range values {
-		values[i] = make([]byte, 2048)
-	}
-	for i := range values {
-		values[i] = values[i/4*4]
-	}
-	r.t.Cleanup(func() { runtime.KeepAlive(values) })
-	runtime.GC()
-	runtime.GC() // empties the pools
-	r.memory = collector.ReadProcess().InUse * 100 / 92
-	r.tick(1100)
-}
-
-// growData lets the data seem to be larger by a fiftieth of the container.
-func (r *rig) growData() {
-	r.locked(func() { r.ex.Memory().CountBundles(r.memory / 50) })
 }
 
 type groupWithLog struct{ *group }

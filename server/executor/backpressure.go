@@ -28,7 +28,6 @@ type backPressure struct {
 	space      *diskwatch.Watch
 	shedding   *shedding
 	lists      listBacklog
-	backlogs   backlogs
 	scripts    scriptBounds
 	sooner     func()       // see Options.Sooner
 	background func(func()) // see Options.Background
@@ -53,9 +52,6 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 	if cost >= scriptedBytes && b.awaitsMemory(c, b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)) {
 		return true
 	}
-	if cost > 0 && b.spill.FillsPages() && b.awaitsMemory(c, memwatch.ErrPagesFull) {
-		return true
-	}
 	if b.admitEntries(cost) {
 		return false
 	}
@@ -65,14 +61,10 @@ func (b *backPressure) awaitsSpill(c *call, cost int) bool {
 
 // awaitsMemory parks a command whose error says that it lacks memory, unless waiting frees none.
 func (b *backPressure) awaitsMemory(c *call, err error) bool {
-	fragmented := errors.Is(err, memwatch.ErrPagesFull)
-	if !fragmented && !lacksMemory(err) || b.host.Stopping() {
+	if !lacksMemory(err) || b.host.Stopping() {
 		return false
 	}
 	moves := b.spill.Active() && b.spill.MakeRoom()
-	if fragmented && !moves { // holes must not delete history
-		return false
-	}
 	returns := moves || b.memory.AwaitsReaders() || b.memory.SnapshotFills(b.clock.uptime)
 	if !returns && !b.shedding.makeRoom() && !b.memory.Remeasures() {
 		return false

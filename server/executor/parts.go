@@ -108,8 +108,7 @@ func (ex *Executor) makeDiskParts() {
 	ex.memory.AlsoRefuse(ex.pressure.diskRefuses) // for the programs that ask the Watch
 	ex.pressure = backPressure{
 		host: h, clock: clock, tasks: &ex.tasks, spill: ex.spill, memory: ex.memory, space: ex.space, shedding: &ex.shedding,
-		sooner: o.Sooner, background: o.Background, backlogs: backlogs{memory: ex.memory},
-		scripts: scriptBounds{memory: ex.memory, clock: clock, backlogs: &ex.pressure.backlogs},
+		sooner: o.Sooner, background: o.Background, scripts: scriptBounds{memory: ex.memory, clock: clock},
 	}
 	ex.execRoom = execRoom{ex: ex, small: make([]bool, len(ex.table.Specs()))}
 	ex.disk = diskReads{

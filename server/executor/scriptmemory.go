@@ -61,11 +61,8 @@ const (
 type scriptBounds struct {
 	memory    *memwatch.Watch
 	clock     *batchClock
-	backlogs  *backlogs
 	growth    scriptGrowth                 // of the running script
 	resumesAt [room.NumRoles]time.Duration // uptime at which its pause ends
-
-	growsBacklog bool // the running script or transaction has failed room.IfNoBacklog
 
 	// All scripts of a transaction are judged by the memory at its beginning.
 	sampled    bool
@@ -80,7 +77,6 @@ type scriptBounds struct {
 func (b *scriptBounds) sample(c *call) {
 	b.sampled = true
 	b.refusal = b.memory.MemoryRefuses(c.shard.Machine, c.s.DB)
-	b.growsBacklog = b.backlogs.watched() && b.backlogs.refusesScripts(c)
 	b.dataBytes = c.shard.Machine.SizeBytes()
 	b.queueBytes = 0
 	b.grantedLog = 0
@@ -96,9 +92,6 @@ func (b *scriptBounds) sample(c *call) {
 // begin sets the allowance of a script. What its transaction has taken does not count against that.
 func (b *scriptBounds) begin(r *runningScript) {
 	b.growth = scriptGrowth{}
-	if !b.sampled {
-		b.growsBacklog = b.backlogs.watched() && b.backlogs.refuses(r.c, r.c.spec, r.c.args)
-	}
 	r.run.MaxBytes, r.run.MaxHeapBytes = b.memory.ScriptRoom()
 	r.grantedLog = 0
 	if b.sampled && r.run.MaxHeapBytes > 0 {

@@ -51,7 +51,6 @@ func (s *shedding) review(saving bool) {
 		s.active = s.active || numSpare(sh) > 0
 		s.early.add(streams.TakeEarlyDeletions(sh.Machine))
 	}
-	memwatch.NoteKeep(s.memory, s.active && !s.spill.Spills())
 	s.early.log(s.timed.clock.uptime)
 	s.disk.review(saving)
 	s.behind = s.active

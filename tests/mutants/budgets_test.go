@@ -13,10 +13,6 @@ func budgets() []mutant {
 			edits: []edit{{"server/executor/execroom.go", "large || x.mayOverflow(s)", "large"}},
 		},
 		{
-			name: "holes refuse no producer", pkg: "server/executor", test: "TestHolesRefuseOnlyAGrowingBacklog",
-			edits: []edit{{"server/internal/memwatch/pages.go", "p.full = !p.throttle", "_ = !p.throttle"}},
-		},
-		{
 			name: "workers cannot hand on results in a full server", pkg: "server/executor", test: "TestWorkersDrainAFullServer",
 			edits: []edit{{table, "|| w == Results ||", "||"}},
 		},

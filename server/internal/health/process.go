@@ -28,8 +28,8 @@ func checkFragmentation(s *server, found report) {
 		advice += ". Or compact the memory: send `BGSAVE`, wait until `INFO persistence` shows `rdb_bgsave_in_progress:0`, " +
 			"and restart the server. In a cluster, do so for one node after the other"
 	}
-	found(fmt.Sprintf("the memory is fragmented: %d MiB of data nearly fill it, so large backlogs cannot grow, "+
-		"and other growth may get the server killed", w.Used()>>20), advice)
+	found(fmt.Sprintf("the memory is fragmented: %d MiB of data nearly fill it, "+
+		"and the server may be killed before it refuses a write", w.Used()>>20), advice)
 }
 
 // checkScriptedWorkers reports a server whose data has grown until BullMQ's workers stand still.

@@ -74,7 +74,7 @@ func (w *Watch) watchSnapshots(used, live int64) (collect bool) {
 			b.share *= 2
 		}
 	}
-	return ended && (w.process.full || w.pages.full) || b.on && written-b.checked > max(minKept, b.peak/heapChecks)
+	return ended && w.process.full || b.on && written-b.checked > max(minKept, b.peak/heapChecks)
 }
 
 // Saving reports whether a snapshot is being written.

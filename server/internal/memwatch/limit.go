@@ -19,7 +19,7 @@ type processMemory struct {
 	budget   room.Budget // without MaxMemory
 	full     bool        // keys and values exceed the budget, and the log has said so
 	fullAt   int64       // their size when full last changed
-	nearFull bool        // they or the pages used more than half of it at the last tick
+	nearFull bool        // they used more than half of it at the last tick
 
 	majorities map[*machine.Machine]int64 // see HeedMajorities
 	tightest   room.Budget                // budget, lowered to that of each majority
@@ -37,7 +37,7 @@ func (w *Watch) watchProcess(used int64, h collector.Heap) {
 	w.reservations.maxBytes.Store(p.budget.TemporaryBytes)
 	w.reservations.dataBytes.Store(used)
 	p.findTightest()
-	p.nearFull = p.tightest.Limit > 0 && used > p.tightest.ProcessBytes/2 || w.pages.near
+	p.nearFull = p.tightest.Limit > 0 && used > p.tightest.ProcessBytes/2
 	full := p.tightest.Stage(used) >= room.Full
 	if full == p.full {
 		return
@@ -60,7 +60,7 @@ func (w *Watch) ProcessFull() bool { return w.process.tightest.Stage(w.Used()) >
 // room.Brink. That stops all commands for a moment.
 func (w *Watch) CollectIfFull() {
 	switch p := &w.process; {
-	case p.full, w.pages.full:
+	case p.full:
 		collector.Await()
 	case p.nearFull:
 		brink, _ := room.Brink(p.Limit)

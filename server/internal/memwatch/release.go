@@ -45,8 +45,7 @@ func (w *Watch) Tick(used int64, age time.Duration) {
 	if collecting {
 		return
 	}
-	w.pages.limit = w.options.Limit()
-	w.pages.measure(used)
+	w.pages.measure(used, h)
 	w.watchProcess(used, h)
 	w.giveBack(used, h, age)
 	if measure || limit > 0 && h.More() > minGarbage && h.More() > h.Live/8 && h.All-limit > limit/8 {
@@ -78,7 +77,7 @@ func (w *Watch) giveBack(used int64, h collector.Heap, age time.Duration) {
 	}
 	deleted := h.Live >= 2*minGarbage && h.Live >= 4*used && h.Live > w.heap.stays.Load()+minGarbage
 	written := calm && h.More()+h.Free > max(minGarbage/2, h.Live/8)
-	lacks := w.process.full || w.pages.mayBeFull || w.reservations.refused.Load()
+	lacks := w.process.full || Fragmented(w) || w.reservations.refused.Load()
 	if !deleted && !written && w.heap.released < max(2*minGarbage, used) && !lacks {
 		return
 	}

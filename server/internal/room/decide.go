@@ -6,8 +6,7 @@ type Limit uint8
 // The Limits.
 const (
 	MaxMemory Limit = iota // the setting
-	Container              // the memory of the process, or of its shard's majority, by live bytes
-	Pages                  // the same memory by occupied pages, see PageBytes
+	Container              // the memory of the process, or of its shard's majority
 	DiskSpace
 )
 
@@ -41,7 +40,6 @@ const (
 	IfAcks                            // its transaction acknowledges an entry
 	IfUnbundled                       // the server is a node of a cluster, and has no bundles
 	IfLastRoom                        // it fits into the end of the log's last segment
-	IfNoBacklog                       // it makes no large backlog grow, see BacklogBytes
 )
 
 // Decide returns what work may do while a limit is at a stage.
@@ -53,8 +51,6 @@ func Decide(w Work, s Stage, l Limit, c Caller) Verdict {
 		return Runs
 	case l == DiskSpace:
 		return commandOnDisk(w, s, c)
-	case l == Pages:
-		return commandAmongHoles(w, c)
 	}
 	return commandInMemory(w, s, l, c)
 }
@@ -77,16 +73,6 @@ func commandInMemory(w Work, s Stage, l Limit, c Caller) Verdict {
 		return IfListBacklog
 	}
 	return Stops
-}
-
-func commandAmongHoles(w Work, c Caller) Verdict {
-	switch {
-	case w == Additions && c == Transaction:
-		return IfNoBacklog | IfAcks
-	case w == Additions && c != Woken, w == Records && c == Script: // a script could go on to add jobs
-		return IfNoBacklog
-	}
-	return Runs
 }
 
 func commandOnDisk(w Work, s Stage, c Caller) Verdict {
@@ -129,7 +115,6 @@ func ownWork(w Work, s Stage, l Limit) Verdict {
 		bounds, stops = r.diskBounds, r.diskStops
 	}
 	switch {
-	case l == Pages: // holes must not delete history
 	case s >= stops:
 		return Stops
 	case s >= bounds:

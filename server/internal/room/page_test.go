@@ -143,7 +143,6 @@ func containerTable() table {
 		sharesOf("a script that finishes a job is undone", func(limit int64) int64 {
 			return FinishesJob.DataBytes(budgetAt(limit, 0))
 		}),
-		sharesOf("[occupied pages](#fragmentation) stop the growth of a backlog", PageBytes),
 		from("a connection cannot [watch, track or subscribe to](#transactions-and-connections) more", func(limit, used int64) bool {
 			return !ResultFits(limit, used, Registrations.SpareBytes(limit))
 		}),

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/streamd/streamd/server/internal/memwatch"
-	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/settings"
 )
 
@@ -135,15 +133,6 @@ func (s *Spiller) writerHasRoom(rewrite bool) bool {
 // Spills reports whether old entries move to disk.
 func (s *Spiller) Spills() bool { return s.budget.setting > 0 && s.store.WriteError() == nil }
 
-// FillsPages reports whether the occupied pages are full, and entries are worth moving to disk.
-func (s *Spiller) FillsPages() bool {
-	if !s.active || !memwatch.PagesMayBeFull(s.options.Memory) {
-		return false
-	}
-	_, excess := s.entryBytes()
-	return excess > room.SlackBytes(s.options.MemoryLimit())
-}
-
 // MakeRoom is called when a command lacks memory. It shrinks the cache and moves entries to disk.
 // It reports whether the command should try again after Poll; otherwise no more entries can move to
 // disk.
@@ -154,15 +143,14 @@ func (s *Spiller) MakeRoom() bool {
 	}
 	s.divideMemory(s.scan.wanted)
 	s.weigh()
-	fragmented := memwatch.PagesMayBeFull(memory)
-	if memory.Used()-s.store.PendingBytes() > memory.Most() || fragmented && s.store.PendingBytes() == 0 {
+	if memory.Used()-s.store.PendingBytes() > memory.Most() {
 		b.exhausted = true
 		s.makeBundles()
 		b.exhausted = false
 	}
 	writing := s.store.PendingBytes() > 0
 	s.weigh()
-	return writing || b.backlogged || memory.Used() <= memory.Most() && !fragmented
+	return writing || b.backlogged || memory.Used() <= memory.Most()
 }
 
 // Refused notes that a write to a stream was refused for lack of memory. Once a minute it logs

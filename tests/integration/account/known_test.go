@@ -7,4 +7,10 @@ var knownFailures = map[string][]fault{
 	// ends, as with Redis.
 	"celery-maxmemory":         {lostJobs, repeatedJobs, fewFinished},
 	"celery-results-container": {lostJobs, repeatedJobs, failedJobs, fewFinished},
+
+	// Holes refuse no producer, see docs/internals/decisions/0020-budgets.md. Unless a snapshot has
+	// followed the deletions, each start is killed too.
+	"bullmq-holes":        {killed, fewFinished, repeatedJobs},
+	"workers-holes-nodes": {killed, fewFinished},
+	"loop-holes":          {killed, fewFinished},
 }

@@ -42,54 +42,28 @@ func saveInBackground(t *testing.T, c *kit.Client) {
 	})
 }
 
-func TestHolesRefuseProducersFirst(t *testing.T) {
+// TestHolesAreReported follows the advice of the finding.
+func TestHolesAreReported(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
-	for _, l := range []memoryLimit{{128 << 20, true, false}, {512 << 20, true, false}, {256 << 20, true, true}} {
-		t.Run(fmt.Sprint(l.bytes>>20, " MiB, cluster ", l.cluster), func(t *testing.T) {
-			nodes, c := l.start(t)
-			deleted := makeHoles(c, l.bytes/2)
-			addUntilRefused(c, "RPUSH jobs", holesJobBytes)
-			c.WantText("fragmented", "INFO checks")
-			for n := range 1000 {
-				c.Want("+OK", "WATCH", fmt.Sprint("watched:", n))
-			}
-			c.Want("+OK", "UNWATCH")
-			c.Want(":100", "EVAL", "return #redis.call('LRANGE', 'jobs', 0, 99)", "1", "jobs")
+	nodes, c := memoryLimit{bytes: 512 << 20, cgroup: true}.start(t)
+	makeHoles(c, 256<<20)
+	jobs := slices.Repeat([][]string{{"RPUSH", "jobs", strings.Repeat("v", holesJobBytes)}}, 20)
+	kit.Until(t, "the finding", func() bool {
+		c.runTogether(jobs)
+		return strings.Contains(c.Do("INFO", "checks").String(), "fragmented")
+	})
 
-			c.Want("+OK", "LTRIM", "jobs", "0", "0")
-			kit.Until(t, "a drained server takes writes", func() bool { return c.Do("RPUSH", "jobs", "v").Err() == nil })
-			addUntilRefused(c, "RPUSH jobs", holesJobBytes)
-			jobs := c.Do("LLEN", "jobs").String()
-			for _, saves := range []bool{false, true} {
-				for _, node := range nodes {
-					if saves {
-						saveInBackground(t, node.Client())
-					}
-					node.Kill()
-					node.Start()
-					c.leader().Eventually(jobs, "LLEN", "jobs")
-				}
-			}
-			cured := &leaderClient{Client: c.leader().Client(), leader: c.leader}
-			onCache(cured, deleted[:l.bytes/10/holesJobBytes], "SET", strings.Repeat("v", holesJobBytes))
-		})
+	length := c.Do("LLEN", "jobs").String()
+	saveInBackground(t, c.Client)
+	nodes[0].Kill()
+	nodes[0].Start()
+	nodes[0].Eventually(length, "LLEN", "jobs")
+	c.Client = nodes[0].Client()
+	for range 200 {
+		c.runTogether(jobs)
 	}
-}
-
-// Each job is replaced by the next one, as in Celery's chains.
-func TestChainsGoOnBesideRefusedProducers(t *testing.T) {
-	suite.VeryLong(t, "needs a cgroup")
-	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t)
-	makeHoles(c, 128<<20)
-	addUntilRefused(c, "RPUSH jobs", holesJobBytes)
-	c.WantText("fragmented", "INFO checks")
-	c.mayLackMemory = false
-	for n := range 5000 {
-		c.runTogether([][]string{
-			{"LPOP", "jobs"},
-			{"SET", fmt.Sprint("result:", n), "done"},
-			{"RPUSH", "jobs", strings.Repeat("w", holesJobBytes)},
-		})
+	if checks := c.Do("INFO", "checks").String(); strings.Contains(checks, "fragmented") {
+		t.Errorf("after the restart: %s", checks)
 	}
 }
 
@@ -101,17 +75,6 @@ func TestCacheRefillsItsHoles(t *testing.T) {
 		onCache(c, deleted, "SET", strings.Repeat("w", cachedBytes))
 		onCache(c, deleted, "DEL")
 	}
-}
-
-func TestEntriesLeaveAFragmentedMemory(t *testing.T) {
-	suite.VeryLong(t, "needs a cgroup")
-	_, c := memoryLimit{bytes: 256 << 20, cgroup: true}.start(t, "--stream-memory", "128mb")
-	makeHoles(c, 175<<20)
-	job := []string{"XADD", "jobs", "MAXLEN", "1000000", "*", "f", strings.Repeat("v", holesJobBytes)}
-	for range 1500 {
-		c.runTogether(slices.Repeat([][]string{job}, 20))
-	}
-	c.Want(":30000", "XLEN", "jobs")
 }
 
 // queueAmongHoles caches so many keys in 256 MiB, deletes three quarters, and creates a queue.
@@ -144,7 +107,6 @@ func TestDrainedQueueAmongHolesTakesJobs(t *testing.T) {
 	addAndFinish(t, queueAmongHoles(t, 145_000, "1d"), 12_000)
 }
 
-// Neither a cap that lies just beyond full pages stops a queue, nor the results of its jobs.
 func TestCappedQueueAmongHolesTakesJobs(t *testing.T) {
 	suite.VeryLong(t, "needs a cgroup")
 	c := queueAmongHoles(t, 160_000, "forever")
@@ -156,30 +118,4 @@ func TestCappedQueueAmongHolesTakesJobs(t *testing.T) {
 		c.Want("+OK", "SET", fmt.Sprint("result:", n%100), job)
 		c.Want(":1", "XACK", "jobs", "g", id)
 	}
-	c.WantText("fragmented", "INFO checks")
-}
-
-// That size would not fit into the container. The test follows the advice of the finding.
-func TestHistoryAmongHolesIsReported(t *testing.T) {
-	suite.VeryLong(t, "needs a cgroup")
-	c := queueAmongHoles(t, 175_000, "1d")
-	added := 0
-	for !strings.Contains(c.Do("INFO", "checks").String(), "keep fewer finished jobs") {
-		addAndFinish(t, c, 100)
-		added += 100
-	}
-	c.Want(fmt.Sprint(":", added), "XLEN", "jobs")
-	c.RunLines("XCFGSET jobs KEEP 1s")
-	addAndFinish(t, c, added)
-}
-
-func TestBacklogAmongHolesLeavesTheHistory(t *testing.T) {
-	suite.VeryLong(t, "needs a cgroup")
-	_, c := memoryLimit{bytes: 512 << 20, cgroup: true}.start(t)
-	c.RunLines("XGROUP CREATE jobs g 0 MKSTREAM", "XCFGSET jobs KEEP 1d")
-	addAndFinish(t, c, 1000) // too few for the stage crowded to delete
-	makeHoles(c, 280<<20)
-	addUntilRefused(c, "RPUSH backlog", holesJobBytes)
-	c.WantText("fragmented", "INFO checks")
-	c.Want(":1000", "XLEN", "jobs")
 }
