@@ -11,6 +11,6 @@ var knownFailures = map[string][]fault{
 	// Holes refuse no producer, see docs/internals/decisions/0020-budgets.md. Unless a snapshot has
 	// followed the deletions, each start is killed too.
 	"bullmq-holes":        {killed, fewFinished, repeatedJobs},
-	"workers-holes-nodes": {killed, fewFinished},
-	"loop-holes":          {killed, fewFinished},
+	"workers-holes-nodes": {killed},
+	"loop-holes":          {killed},
 }
