@@ -151,11 +151,13 @@ func TestArrivalsAwaitMemory(t *testing.T) {
 	}
 }
 
-// Entries that arrive are written again, before the files that they come from can go.
+// Entries that arrive are written again, before the files that they come from can go. The reserve
+// grows with the files. A second stream makes it so large that its second half has room for a full
+// bundle and a segment of the log, beside the snapshot.
 func TestArrivalsAwaitDiskSpace(t *testing.T) {
 	suite.Long(t, "it fills a disk")
 	for _, workers := range []bool{false, true} {
-		const spaceBytes = 256 << 20
+		const spaceBytes = 512 << 20
 		files := crashfs.New()
 		files.SetSpace(spaceBytes)
 		files.SetHook(func(op crashfs.Op) error { // only a real disk keeps the log's segments small
@@ -166,11 +168,14 @@ func TestArrivalsAwaitDiskSpace(t *testing.T) {
 		})
 		d := onDisk(t, files, append(scarce, "stream-compression no")...)
 		d.do("XGROUP CREATE s g 0 MKSTREAM")
+		for n := range 448 {
+			d.do(addition("history", n+1) + strings.Repeat(entryText, 15))
+		}
 		ids := d.delay("s", 4000, entryText)
 		d.do("SAVE")
-		freeMiB := int64(30)
+		freeMiB := int64(45)
 		if workers {
-			freeMiB = 8 // less than the reserve
+			freeMiB = 20 // less than the reserve
 		}
 		d.pass(3)
 		free, _ := files.FreeSpace()
