@@ -22,8 +22,8 @@ func checkFragmentation(s *server, found report) {
 	if w == nil || !memwatch.Fragmented(w) {
 		return
 	}
-	advice := "let workers drain the queues, keep fewer finished jobs (KEEP, MAXLEN, BullMQ's removeOnComplete), " +
-		"or give the container or machine more memory"
+	advice := "let workers drain the queues, and keep fewer finished jobs: shorten KEEP, send `XTRIM key MAXLEN n ACKED`, " +
+		"or lower BullMQ's removeOnComplete. Or give the container or machine more memory"
 	if s.Settings.AppendOnly() {
 		advice += ". Or compact the memory: send `BGSAVE`, wait until `INFO persistence` shows `rdb_bgsave_in_progress:0`, " +
 			"and restart the server. In a cluster, do so for one node after the other"

@@ -3,6 +3,7 @@ package capacity
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,6 +66,35 @@ func TestHolesAreReported(t *testing.T) {
 	if checks := c.Do("INFO", "checks").String(); strings.Contains(checks, "fragmented") {
 		t.Errorf("after the restart: %s", checks)
 	}
+}
+
+// TestAdviceForHolesSparesUnreadJobs trims as the finding says, while a second group has read nothing.
+func TestAdviceForHolesSparesUnreadJobs(t *testing.T) {
+	suite.VeryLong(t, "needs a cgroup")
+	c := queueAmongHoles(t, 160_000, "forever")
+	c.RunLines("XGROUP CREATE jobs slow 0")
+	var checks string
+	kit.Until(t, "the finding", func() bool {
+		addAndFinish(t, c, 20)
+		checks = c.Do("INFO", "checks").String()
+		return strings.Contains(checks, "fragmented")
+	})
+
+	advised := regexp.MustCompile("`XTRIM key MAXLEN n([^`]*)`").FindStringSubmatch(checks)
+	if advised == nil {
+		t.Fatalf("no advice to trim: %s", checks)
+	}
+	trim := "XTRIM jobs MAXLEN 1000" + advised[1]
+	length := c.Do("XLEN", "jobs").String()
+	c.RunLines(trim)
+	if left := c.Do("XLEN", "jobs").String(); left != length {
+		t.Errorf("%s of %s unread jobs are left", left, length)
+	}
+
+	c.RunLines("XGROUP SETID jobs slow $", trim)
+	kit.Until(t, "the end of the finding", func() bool {
+		return !strings.Contains(c.Do("INFO", "checks").String(), "fragmented")
+	})
 }
 
 func TestCacheRefillsItsHoles(t *testing.T) {
