@@ -68,7 +68,7 @@ func (ex *Executor) nextScript() *runningScript {
 		r.run = script.Run{
 			Call: r.call, MayCall: r.mayCall, Log: ex.logScript,
 			Failed: func(err resp.Error) { ex.node.Stats.Error(err.Code()) },
-			Fits:   func(bytes int64) bool { return ex.memory.Ask(room.Copies, bytes) == room.Granted },
+			Fits:   ex.pressure.scripts.fits,
 		}
 		ex.script = r
 	}

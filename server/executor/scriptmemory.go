@@ -27,6 +27,7 @@ type scriptGrowth struct {
 	before  int64 // bytes of the shard
 	role    room.Role
 	removed bool // the script has deleted something, such as a lock
+	unfit   bool // the watchdog has found the process full
 }
 
 // note counts a write of the script. Its first command on a list or a group decides its role.
@@ -101,6 +102,13 @@ func (b *scriptBounds) begin(r *runningScript) {
 	}
 }
 
+// fits implements script.Run.Fits.
+func (b *scriptBounds) fits(bytes int64) bool {
+	granted := b.memory.Ask(room.Copies, bytes) == room.Granted
+	b.growth.unfit = b.growth.unfit || !granted
+	return granted
+}
+
 // undoes returns the error for a finished script that has to be undone, or else nil. Its reply has
 // so many bytes.
 func (b *scriptBounds) undoes(c *call, replied int) error {
@@ -117,6 +125,9 @@ func (b *scriptBounds) undoes(c *call, replied int) error {
 func (b *scriptBounds) exceeds(role room.Role, grown int64) bool {
 	if b.sampled {
 		return b.exceeded[role]
+	}
+	if role == room.NoJob && b.growth.unfit { // among holes, the data is below every bound
+		return true
 	}
 	used := b.memory.Used()
 	if memwatch.BelowScriptBounds(b.memory, used) {

@@ -82,6 +82,26 @@ func TestJobThatCannotFinishCannotFail(t *testing.T) {
 	}
 }
 
+// The data is small, so only a measurement of the process shows that it is full, as among holes.
+// A thousand arguments make the watchdog measure.
+func TestFullProcessUndoesOnlyScriptsThatAdd(t *testing.T) {
+	words := strings.Repeat(" w", 1000)
+	for commands, want := range map[string]string{
+		"RPUSH wait" + words:                       "undone",
+		"RPOPLPUSH wait active; RPUSH log" + words: "runs",
+		"LREM active 1 1; RPUSH completed" + words: "runs",
+		"DEL wait" + words:                         "runs",
+	} {
+		r := newRig(t)
+		r.say("b", "RPUSH wait 1 2\r\nRPUSH active 1")
+		r.fillContainer(10)
+		r.memory = 1 << 20 // no tick follows, so the stage stays
+		if got := cellOf(t, r.client("a").sendAs("script", commands)); got != want {
+			t.Errorf("%.30s: %s, want %s", commands, got, want)
+		}
+	}
+}
+
 func TestStatusTellsStoppedWorkersWhatToDelete(t *testing.T) {
 	r := newRig(t)
 	r.say("b", "HSET bull:q:1 returnvalue r")

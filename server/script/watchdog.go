@@ -218,9 +218,9 @@ func (d *watchdog) countArguments(n int) {
 	}
 }
 
-// unaskedBytes is the growth of the heap for which Run.Fits is not asked. A full process is slow,
-// so even the small scripts that drain it get a look.
-const unaskedBytes = 512 << 10
+// sparedBytes is the growth of the heap up to which a refusal of Run.Fits ends no script. A full
+// process is slow, so even the small scripts that drain it get a look.
+const sparedBytes = 512 << 10
 
 // checkHeap ends the script if the process has no room for more bytes, even without its garbage.
 func (d *watchdog) checkHeap(more uint64) {
@@ -231,9 +231,9 @@ func (d *watchdog) checkHeap(more uint64) {
 	fits := func() bool { return uint64(collector.ReadHeap().All)+more <= limit }
 	heap := uint64(collector.ReadHeap().All)
 	d.firstHeap = cmp.Or(d.firstHeap, heap)
-	grows := heap+more > d.firstHeap+unaskedBytes
+	grows := heap+more > d.firstHeap+sparedBytes
 	// The runtime's own memory and its partly used spans are no part of the heap's size.
-	if heap+more > limit && !collector.Retry(collector.Collect, fits) || grows && d.fits != nil && !d.fits(int64(more)) {
+	if heap+more > limit && !collector.Retry(collector.Collect, fits) || d.fits != nil && !d.fits(int64(more)) && grows {
 		d.endLocked(errNoMemory)
 	}
 }
