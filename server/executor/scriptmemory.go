@@ -71,7 +71,8 @@ type scriptBounds struct {
 	exceeded   [room.NumRoles]bool
 	dataBytes  int64 // of the shard
 	queueBytes int
-	grantedLog int // see runningScript
+	grantedLog int   // see runningScript
+	spareBytes int64 // what its scripts may still add and reply without a measurement
 }
 
 // sample begins a transaction that may have scripts.
@@ -81,6 +82,7 @@ func (b *scriptBounds) sample(c *call) {
 	b.dataBytes = c.shard.Machine.SizeBytes()
 	b.queueBytes = 0
 	b.grantedLog = 0
+	b.spareBytes = int64(c.s.QueueBytes) + room.BackstopBytes
 	if c.s.QueueBytes >= largeWrite { // execRoom has asked for its copies
 		b.queueBytes = c.s.QueueBytes
 		b.grantedLog = c.shard.FrameBytes() + c.s.QueueBytes
@@ -116,10 +118,17 @@ func (b *scriptBounds) undoes(c *call, replied int) error {
 	switch {
 	case grown > 0 && b.exceeds(b.growth.role, grown):
 		return errScriptGrows
-	case b.sampled && b.memory.Ask(room.Buffers, grown+int64(replied)) != room.Granted:
+	case b.sampled && !b.takes(grown+int64(replied)):
 		return errScriptInExec
 	}
 	return nil
+}
+
+// takes reports whether the transaction may take more memory. It may always store what it has
+// queued, or a process that others have filled would leave it half done.
+func (b *scriptBounds) takes(bytes int64) bool {
+	b.spareBytes -= bytes
+	return b.spareBytes >= 0 || b.memory.Ask(room.Buffers, bytes) == room.Granted
 }
 
 func (b *scriptBounds) exceeds(role room.Role, grown int64) bool {

@@ -52,6 +52,24 @@ func TestScriptsOfATransactionShareOneSample(t *testing.T) {
 	}
 }
 
+func TestFullProcessUndoesNoScriptOfASmallTransaction(t *testing.T) {
+	r := newRig(t)
+	a := r.client("a")
+	r.fillContainer(10)
+	job := strings.Repeat("j", 4096)
+	for round := range 20 {
+		r.memory = containerBytes
+		a.repeat(1, "MULTI")
+		for n := range 10 {
+			a.repeat(1, "EVAL", "return redis.call('SET', KEYS[1], ARGV[1])", "1", fmt.Sprint(round, ":", n), job)
+		}
+		r.memory = 1 << 20 // no tick follows, so the stage stays
+		if got := a.repeat(1, "EXEC"); strings.Count(got, "+OK") != 10 {
+			t.Fatalf("round %d: %.200s", round, got)
+		}
+	}
+}
+
 func TestJobThatCannotFinishCannotFail(t *testing.T) {
 	r := newRig(t)
 	finish := func(key string, bytes int) bool {
