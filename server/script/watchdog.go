@@ -233,6 +233,7 @@ func (d *watchdog) checkHeap(more uint64) {
 	d.firstHeap = cmp.Or(d.firstHeap, heap)
 	grows := heap+more > d.firstHeap+sparedBytes
 	// The runtime's own memory and its partly used spans are no part of the heap's size.
+	// Run.Fits is asked for a spared script too, because the server judges it by that answer later.
 	if heap+more > limit && !collector.Retry(collector.Collect, fits) || d.fits != nil && !d.fits(int64(more)) && grows {
 		d.endLocked(errNoMemory)
 	}
