@@ -1,7 +1,7 @@
 // Lets a message of a batch carry the keys of its job through middleware. A field for them would be
 // signed or encrypted with the others. A symbol is not, and `{ ...fields }` copies it.
 import type { AddOptions } from "./options";
-import type { Fields } from "./values";
+import { entryWords, type Fields } from "./values";
 
 export const KEYS = Symbol("keys");
 const ORIGIN = Symbol("origin");
@@ -23,6 +23,7 @@ export function copyForMiddleware({ [KEYS]: keys, ...fields }: Keyed, index: num
 /** Gives the messages that middleware has passed on their keys back. */
 export function restoreKeys(originals: Keyed[], passed: readonly Keyed[]): readonly Keyed[] {
   if (!originals.some((message) => message[KEYS])) return passed;
+  for (const message of passed) entryWords(message); // a copy would turn an array into fields
   const marked = unshared(passed.map((message) => message[ORIGIN]));
   const found = new Set(marked);
   const byData = new Map<unknown, number[]>(); // structuredClone drops symbols
@@ -30,8 +31,10 @@ export function restoreKeys(originals: Keyed[], passed: readonly Keyed[]): reado
     if (!byData.has(data)) byData.set(data, []);
     if (!found.has(i)) byData.get(data)?.push(i);
   }
-  const indexes = passed.map((message, place) => marked[place] ?? byData.get(message.data)?.shift() ?? place);
-  if (new Set(indexes).size < indexes.length) {
+  const guessed = passed.map((message, place) => marked[place] ?? byData.get(message.data)?.shift() ?? place);
+  const placed = marked.map((mark, place) => mark ?? place); // changed data can equal that of another job
+  const indexes = [guessed, placed].find((list) => new Set(list).size === list.length);
+  if (!indexes) {
     throw new TypeError("addMiddleware must pass on each job with a key once, and a rebuilt one in its place");
   }
   return passed.map((message, place) => ({ ...message, [KEYS]: originals[indexes[place]][KEYS] }));

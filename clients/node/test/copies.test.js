@@ -26,6 +26,15 @@ test("copies: middleware reorders or rebuilds a batch", async () => {
   await rejects(throughMiddleware((all) => [{ n: 1 }, ...all.slice(0, 3)]), /in its place/);
 });
 
+test("copies: rebuilt data may equal that of another job", async () => {
+  equal(await throughMiddleware((all) => all.map(({ job, data }) => ({ job, data: `${Number(data) + 1}` }))), "1223");
+  equal(await throughMiddleware((all) => all.map(({ job }) => ({ job, data: "3" }))), "1223");
+});
+
+test("copies: middleware passes on something that is no message", async () => {
+  await rejects(throughMiddleware((all) => all.map((m) => Object.entries(m).flat())), /needs an object/);
+});
+
 test("copies: middleware mirrors a batch without its keys", async () => {
   const audit = new FakeClient();
   equal(await throughMiddleware((all) => new Queue(audit, "audit").addMany(all).then(() => all)), "1223");

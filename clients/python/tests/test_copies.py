@@ -52,6 +52,12 @@ class Keys(Case):
         self.assertEqual(through_middleware(lambda ms: [{**ms[0], "data": "sealed"} for _ in ms]), "123")
         self.assertRaisesRegex(ValueError, "in its place", through_middleware, lambda ms: [{"n": 1}, *ms[:2]])
 
+    def test_a_rebuilt_message_quotes_another(self) -> None:
+        def chained(ms: Any) -> list[dict[str, str]]:
+            return [{"previous": ms[i - 1]["data"], "data": "sealed"} for i in range(len(ms))]
+
+        self.assertEqual(through_middleware(chained), "123")
+
     def test_middleware_mirrors_without_keys(self) -> None:
         audit = FakeClient()
         self.assertEqual(through_middleware(lambda ms: Queue(audit, "audit").add_many(ms) and ms), "123")

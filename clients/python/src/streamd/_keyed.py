@@ -29,13 +29,14 @@ class Origins:
     def __init__(self, originals: Sequence[Fields], copies: Sequence[dict[str, Any]]) -> None:
         """Gives each of the copies, which middleware gets, strings of its own."""
         self._keys = list(map(keys_of, originals))
-        self._parts: dict[int, tuple[int, object]] = {}  # by id; the reference keeps the id taken
+        # By the name of the field, and the id. The reference keeps the id taken.
+        self._parts: dict[tuple[object, int], tuple[int, object]] = {}
         if not any(self._keys):
             return
         for index, fields in enumerate(copies):
             own = {name: str(_Text(value)) for name, value in fields.items() if type(value) is str}
             fields.update(own)
-            self._parts.update({id(part): (index, part) for part in (fields, *own.values())})
+            self._parts.update({(name, id(part)): (index, part) for name, part in [(None, fields), *own.items()]})
 
     def restore(self, messages: Sequence[Fields]) -> Sequence[Fields]:
         """Gives the messages that middleware has passed on their keys back."""
@@ -51,5 +52,6 @@ class Origins:
         return [Keyed(fields, self._keys[index]) for fields, index in zip(messages, indexes, strict=True)]
 
     def _index_of(self, fields: Fields) -> int:
-        parts = map(id, (fields, fields.get("data"), *fields.values()))
+        named = [(None, fields), ("data", fields.get("data")), *fields.items()]
+        parts = ((name, id(part)) for name, part in named)
         return next((self._parts[part][0] for part in parts if part in self._parts), -1)
