@@ -58,6 +58,10 @@ const (
 	takePause = 20 * time.Second
 )
 
+// execSpareBytes is what the scripts of a transaction may store and reply besides its queued bytes,
+// even in a full process. A reply leaves several times its size as garbage, so more can kill that.
+const execSpareBytes = 512 << 10
+
 // scriptBounds judges what scripts add to the data.
 type scriptBounds struct {
 	memory    *memwatch.Watch
@@ -72,7 +76,7 @@ type scriptBounds struct {
 	dataBytes  int64 // of the shard
 	queueBytes int
 	grantedLog int   // see runningScript
-	spareBytes int64 // what its scripts may still add and reply without a measurement
+	spareBytes int64 // what its scripts may still add and reply in a full process
 }
 
 // sample begins a transaction that may have scripts.
@@ -82,7 +86,7 @@ func (b *scriptBounds) sample(c *call) {
 	b.dataBytes = c.shard.Machine.SizeBytes()
 	b.queueBytes = 0
 	b.grantedLog = 0
-	b.spareBytes = int64(c.s.QueueBytes) + room.BackstopBytes
+	b.spareBytes = int64(c.s.QueueBytes) + execSpareBytes
 	if c.s.QueueBytes >= largeWrite { // execRoom has asked for its copies
 		b.queueBytes = c.s.QueueBytes
 		b.grantedLog = c.shard.FrameBytes() + c.s.QueueBytes
@@ -128,7 +132,8 @@ func (b *scriptBounds) undoes(c *call, replied int) error {
 // queued, or a process that others have filled would leave it half done.
 func (b *scriptBounds) takes(bytes int64) bool {
 	b.spareBytes -= bytes
-	return b.spareBytes >= 0 || b.memory.Ask(room.Buffers, bytes) == room.Granted
+	granted := b.memory.Ask(room.Buffers, bytes) == room.Granted // also collects the scripts' garbage
+	return granted || b.spareBytes >= 0
 }
 
 func (b *scriptBounds) exceeds(role room.Role, grown int64) bool {

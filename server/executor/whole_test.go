@@ -52,21 +52,32 @@ func TestScriptsOfATransactionShareOneSample(t *testing.T) {
 	}
 }
 
-func TestFullProcessUndoesNoScriptOfASmallTransaction(t *testing.T) {
+func TestFullProcessUndoesOnlyScriptsOfLargeTransactions(t *testing.T) {
+	const echo = "redis.call('SET', KEYS[1], ARGV[1]:rep(ARGV[2])) return ARGV[1]"
 	r := newRig(t)
 	a := r.client("a")
 	r.fillContainer(10)
-	job := strings.Repeat("j", 4096)
-	for round := range 20 {
+	job := strings.Repeat("j", 20_000)
+	undone := func(scripts int, copies string) int {
 		r.memory = containerBytes
 		a.repeat(1, "MULTI")
-		for n := range 10 {
-			a.repeat(1, "EVAL", "return redis.call('SET', KEYS[1], ARGV[1])", "1", fmt.Sprint(round, ":", n), job)
+		for n := range scripts {
+			a.repeat(1, "EVAL", echo, "1", fmt.Sprint(scripts, ":", n), job, copies)
 		}
 		r.memory = 1 << 20 // no tick follows, so the stage stays
-		if got := a.repeat(1, "EXEC"); strings.Count(got, "+OK") != 10 {
-			t.Fatalf("round %d: %.200s", round, got)
+		got := a.repeat(1, "EXEC")
+		if !strings.Contains(got, job) {
+			t.Fatalf("%d scripts: %.200s", scripts, got)
 		}
+		return strings.Count(got, "use smaller transactions")
+	}
+	for _, scripts := range []int{1, 10, 20} {
+		if n := undone(scripts, "1"); n > 0 {
+			t.Fatalf("%d of %d scripts were undone", n, scripts)
+		}
+	}
+	if undone(40, "5") == 0 {
+		t.Error("a full process has stored 4 MB")
 	}
 }
 
