@@ -32,7 +32,8 @@ export function restoreKeys(originals: Keyed[], passed: readonly Keyed[]): reado
     if (!found.has(i)) byData.get(data)?.push(i);
   }
   const guessed = passed.map((message, place) => marked[place] ?? byData.get(message.data)?.shift() ?? place);
-  const placed = marked.map((mark, place) => mark ?? place); // changed data can equal that of another job
+  // Changed data can equal that of another job, and a template passes on its mark.
+  const placed = marked.map((mark, place) => (passed[place].data === originals[place].data ? place : (mark ?? place)));
   const indexes = [guessed, placed].find((list) => new Set(list).size === list.length);
   if (!indexes) {
     throw new TypeError("addMiddleware must pass on each job with a key once, and a rebuilt one in its place");

@@ -29,6 +29,8 @@ test("copies: middleware reorders or rebuilds a batch", async () => {
 test("copies: rebuilt data may equal that of another job", async () => {
   equal(await throughMiddleware((all) => all.map(({ job, data }) => ({ job, data: `${Number(data) + 1}` }))), "1223");
   equal(await throughMiddleware((all) => all.map(({ job }) => ({ job, data: "3" }))), "1223");
+  const lastAsTemplate = (all) => all.map(({ job, data }, place) => ({ ...(place ? {} : all.at(-1)), job, data }));
+  equal(await throughMiddleware(lastAsTemplate), "1223");
 });
 
 test("copies: middleware passes on something that is no message", async () => {
