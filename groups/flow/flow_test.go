@@ -182,6 +182,22 @@ func TestKeyTable(t *testing.T) {
 	}
 }
 
+// TestEmptyKeyTable: a drained group keeps one page at most, because a server may have thousands.
+func TestEmptyKeyTable(t *testing.T) {
+	var table keyTable
+	for _, keys := range []Key{pageKeys, pageKeys + 1, 1000, 20_000} {
+		for key := range keys {
+			table.add(key)
+		}
+		for key := range keys {
+			table.remove(table.find(key))
+		}
+		if size := table.sizeBytes(); size > 2*keyPageBytes {
+			t.Errorf("%d keys leave %d bytes", keys, size)
+		}
+	}
+}
+
 // TestWindow: no period has more deliveries than the rate allows, and at most 1 % of the rate is
 // given away.
 func TestWindow(t *testing.T) {

@@ -188,7 +188,8 @@ func (t *keyTable) add(key Key) (keyNumber, *record) {
 	return n, &p.records[i]
 }
 
-// keptPages is how many pages stay when they are empty. Busy groups would make them again at once.
+// keptPages is how many empty pages stay while the table has records. Busy groups would make them
+// again at once.
 const keptPages = 32
 
 // remove removes a record.
@@ -211,6 +212,9 @@ func (t *keyTable) remove(n keyNumber) {
 	}
 	for t.n--; t.size > 4*uint64(t.n+keptPages*pageKeys); {
 		t.shrink()
+	}
+	if t.n == 0 && t.used > 1 { // idle groups must not keep a drained server full
+		*t = keyTable{epoch: t.epoch}
 	}
 }
 
