@@ -62,9 +62,8 @@ func TestSystemdPassword(t *testing.T) {
 				echo requirepass new >>$conf; systemctl reload streamd; `+c.save)
 			for _, script := range []string{"true", "systemctl restart streamd"} {
 				b.Run(t, script)
-				if status := b.Until(t, "streamd status $conf"); strings.Contains(status, "requirepass") {
-					t.Error(status)
-				}
+				// The server compares itself with its files only once a second.
+				b.Until(t, `status=$(streamd status $conf) && ! grep requirepass <<<"$status"`)
 				mentions(t, b, "redis-cli auth old", "WRONGPASS")
 			}
 			w.Check(t)
