@@ -129,6 +129,7 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 
 	for queue := range m.groups {
 		kit.Until(t, "the last bad deliveries time out", func() bool {
+			m.mustRun("XPENDING %s g0", queue) // at the stage critical, timed work waits for a client
 			return strings.Count(m.run("XQUEUES MATCH %s", queue).String(), `"held", :0,`) == m.Groups
 		})
 	}
