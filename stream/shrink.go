@@ -27,6 +27,20 @@ func (s *Stream) Shrink() {
 	}
 }
 
+// discardLargeSpares frees the spare blocks that newTail would not take for this limit. Otherwise
+// drained queues could keep a server full.
+func (s *Stream) discardLargeSpares(limit int) {
+	for i, b := range s.spare {
+		if b != nil && cap(b.buf) > 2*limit {
+			s.discard(b)
+			s.spare[i] = nil
+		}
+	}
+	if s.spare[0] == nil {
+		s.spare[0], s.spare[1] = s.spare[1], nil
+	}
+}
+
 func (s *Stream) spareBytes() (bytes int64) {
 	for _, b := range &s.spare {
 		if b != nil {

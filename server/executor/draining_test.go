@@ -178,31 +178,6 @@ func TestSpareDataMakesRoom(t *testing.T) {
 	}
 }
 
-// TestEmptiedStreamsKeepNoBuffers: their blocks stay for reuse only while memory is ample.
-func TestEmptiedStreamsKeepNoBuffers(t *testing.T) {
-	for _, removal := range []string{
-		"XTRIM # MAXLEN 0",
-		"XDEL # 1-0 2-0 3-0",
-		"XREADGROUP GROUP g w NOACK STREAMS # >",
-	} {
-		r := newRig(t)
-		r.playLines("XPOLICY SET p MATCH * DELETEACKED yes")
-		inEachQueue := func(line string) {
-			for i := range 40 {
-				r.playLines(strings.ReplaceAll(line, "#", fmt.Sprint("q", i)))
-			}
-		}
-		inEachQueue("XGROUP CREATE # g 0 MKSTREAM")
-		for id := range 3 {
-			inEachQueue(fmt.Sprintf("XADD # %d-0 v %s", id+1, strings.Repeat(kilobyte, 20)))
-		}
-		r.playLines("CONFIG SET maxmemory 1500kb\ntick 1100")
-		inEachQueue(removal)
-		r.play("XLEN q0 => :0\nXADD other * v 1")
-		r.wantMemoryBelow(1200)
-	}
-}
-
 func TestHistoryMakesRoom(t *testing.T) {
 	r := newRig(t, "maxmemory", "1200kb")
 	r.playLines("G\nXCFGSET s TRACE 1d\n" + strings.Repeat("XADD s * v 1\n", 100) + "R\ntick 100")

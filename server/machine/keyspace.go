@@ -271,9 +271,6 @@ func (m *Machine) settled(o *Object) {
 		o.summed = false
 		o.home.outdate(m.hash(o.key))
 	}
-	if o.kind == TypeStream && !m.Ample && o.Stream.Len() == 0 {
-		o.Stream.Shrink() // the spare blocks of drained queues must not keep a server full
-	}
 	was := o.counted
 	o.counted = o.sizeBytes()
 	o.home.bytes += o.counted - was
