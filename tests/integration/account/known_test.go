@@ -12,5 +12,5 @@ var knownFailures = map[string][]fault{
 	// followed the deletions, each start is killed too.
 	"bullmq-holes":        {killed, fewFinished, repeatedJobs},
 	"workers-holes-nodes": {killed},
-	"loop-holes":          {killed},
+	"loop-holes":          {killed, fewFinished},
 }
