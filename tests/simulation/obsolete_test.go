@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/streamd/streamd/aof/bundles"
 	"github.com/streamd/streamd/aof/crashfs"
 	"github.com/streamd/streamd/cluster"
@@ -36,11 +38,24 @@ func (b *backlog) turnOver() {
 // bundles, but not beside its own.
 func withAbsentNode(t *testing.T, test func(b *backlog, leader, one, other *node)) {
 	withBacklog(t, keptEntries, func(b *backlog, leader, one, other *node) {
+		// Otherwise the meta group has no majority once another node is down.
+		b.until("all nodes vote in the meta group", func() bool { return one.metaVoters() == len(b.nodes) })
 		one.stop()
 		one.maxBundles.Store(keptEntries + 2)
 		b.turnOver()
 		test(b, leader, one, other)
 	})
+}
+
+// metaVoters counts the voters of the meta group, as far as the node knows.
+func (n *node) metaVoters() (voters int) {
+	meta := n.life().member.Group(store.MembersGroup).Raft()
+	for _, server := range meta.GetConfiguration().Configuration().Servers {
+		if server.Suffrage == raft.Voter {
+			voters++
+		}
+	}
+	return voters
 }
 
 // awaits reports whether the node's directory says that it awaits a snapshot.
