@@ -40,11 +40,19 @@ func withAbsentNode(t *testing.T, test func(b *backlog, leader, one, other *node
 	withBacklog(t, keptEntries, func(b *backlog, leader, one, other *node) {
 		// Otherwise the meta group has no majority once another node is down.
 		b.until("all nodes vote in the meta group", func() bool { return one.metaVoters() == len(b.nodes) })
-		one.stop()
+		b.stopBehind(one)
 		one.maxBundles.Store(keptEntries + 2)
 		b.turnOver()
 		test(b, leader, one, other)
 	})
+}
+
+// stopBehind stops a node, and lets the leader make the request that waits for its return. A later
+// request could bring all entries that the node misses, and then it would need no snapshot.
+func (b *backlog) stopBehind(n *node) {
+	n.stop()
+	b.Leader().life().group.Raft().Barrier(0)
+	<-time.After(time.Second)
 }
 
 // metaVoters counts the voters of the meta group, as far as the node knows.
@@ -178,7 +186,7 @@ func TestObsoleteReplicaVotesButDoesNotServe(t *testing.T) {
 // The next leader has the whole log, so its Raft sends entries and no snapshot.
 func TestObsoleteReplicaGetsALeaderWithALongerLog(t *testing.T) {
 	withBacklog(t, keptEntries, func(b *backlog, leader, one, other *node) {
-		one.stop()
+		b.stopBehind(one)
 		other.fs.SetHook(func(op crashfs.Op) error {
 			if op.Kind == crashfs.Write && strings.Contains(op.Name, ".snap") {
 				return syscall.ENOSPC
