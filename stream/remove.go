@@ -81,11 +81,7 @@ func (s *Stream) drop(b *block) {
 	} else {
 		btrees.Of(s.tree).Delete(item{first: b.base})
 	}
-	entryBytes := len(b.buf) / max(int(b.count), 1)
 	s.retire(b)
-	if s.packed == 0 {
-		s.discardLargeSpares(s.nextLimit(entryBytes))
-	}
 }
 
 // retire keeps a block that has left the stream as a spare, if nothing shares it.

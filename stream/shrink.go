@@ -12,9 +12,7 @@ const unusedShare = 16
 func (s *Stream) Shrink() {
 	allowed := max((s.packed+s.DelayedBytes())/unusedShare, minBlock)
 	if s.spareBytes() > allowed {
-		s.discard(s.spare[0])
-		s.discard(s.spare[1])
-		s.spare = [2]*block{}
+		s.FreeSpareBlocks()
 	}
 	if b := s.tail; b != nil && int64(cap(b.buf)-len(b.buf)) > allowed {
 		s.refit(b, len(b.buf)+int(allowed/2))
@@ -27,18 +25,13 @@ func (s *Stream) Shrink() {
 	}
 }
 
-// discardLargeSpares frees the spare blocks that newTail would not take for this limit. Otherwise
-// drained queues could keep a server full.
-func (s *Stream) discardLargeSpares(limit int) {
-	for i, b := range s.spare {
-		if b != nil && cap(b.buf) > 2*limit {
-			s.discard(b)
-			s.spare[i] = nil
-		}
-	}
-	if s.spare[0] == nil {
-		s.spare[0], s.spare[1] = s.spare[1], nil
-	}
+// FreeSpareBlocks frees the blocks that wait for reuse. It returns by how much SizeBytes falls.
+func (s *Stream) FreeSpareBlocks() int64 {
+	bytes := s.spareBytes()
+	s.discard(s.spare[0])
+	s.discard(s.spare[1])
+	s.spare = [2]*block{}
+	return bytes
 }
 
 func (s *Stream) spareBytes() (bytes int64) {

@@ -40,32 +40,3 @@ func TestShrinkKeepsTheState(t *testing.T) {
 		}
 	}
 }
-
-// An emptied stream keeps only the spare blocks that its next entries can use. Without those, each
-// job of a short queue would leave garbage, which can kill a server that is fragmented.
-func TestEmptiedStreamKeepsSmallSpares(t *testing.T) {
-	for _, entryBytes := range []int{100, 2000, 20_000} {
-		s, last := New(), ID{}
-		fields := [][]byte{[]byte("f"), make([]byte, entryBytes)}
-		add := func() {
-			last.MS++
-			if err := s.Append(last, fields, Limits{}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		for range 1 << 20 / entryBytes {
-			add()
-		}
-		s.Trim(Trim{})
-		if kept := s.spareBytes(); s.Len() != 0 || kept > int64(4*entryBytes+4*minBlock) {
-			t.Errorf("entries of %d bytes: %d are left, and %d spare bytes", entryBytes, s.Len(), kept)
-		}
-		for range 3 {
-			add()
-			s.Delete(last)
-			if s.spareBytes() < int64(entryBytes) {
-				t.Errorf("an entry of %d bytes leaves no block for the next one", entryBytes)
-			}
-		}
-	}
-}
