@@ -12,7 +12,9 @@ const unusedShare = 16
 func (s *Stream) Shrink() {
 	allowed := max((s.packed+s.DelayedBytes())/unusedShare, minBlock)
 	if s.spareBytes() > allowed {
-		s.FreeSpareBlocks()
+		s.discard(s.spare[0])
+		s.discard(s.spare[1])
+		s.spare = [2]*block{}
 	}
 	if b := s.tail; b != nil && int64(cap(b.buf)-len(b.buf)) > allowed {
 		s.refit(b, len(b.buf)+int(allowed/2))
@@ -23,15 +25,6 @@ func (s *Stream) Shrink() {
 			q.rebuild(x, 0)
 		}
 	}
-}
-
-// FreeSpareBlocks frees the blocks that wait for reuse. It returns by how much SizeBytes falls.
-func (s *Stream) FreeSpareBlocks() int64 {
-	bytes := s.spareBytes()
-	s.discard(s.spare[0])
-	s.discard(s.spare[1])
-	s.spare = [2]*block{}
-	return bytes
 }
 
 func (s *Stream) spareBytes() (bytes int64) {

@@ -178,38 +178,6 @@ func TestSpareDataMakesRoom(t *testing.T) {
 	}
 }
 
-// Drained queues keep their blocks for the next jobs, unless the server is full. Otherwise each job
-// of a short queue would leave garbage, which can kill a server that is fragmented.
-func TestFullServerFreesSpareBlocks(t *testing.T) {
-	for _, removal := range []string{
-		"XTRIM # MAXLEN 0",
-		"XDEL # 1-0 2-0 3-0 4-0",
-		"XREADGROUP GROUP g w NOACK STREAMS # >",
-	} {
-		r := newRig(t)
-		r.playLines("XPOLICY SET p MATCH * DELETEACKED yes")
-		inEachQueue := func(line string) {
-			for i := range 40 {
-				r.playLines(strings.ReplaceAll(line, "#", fmt.Sprint("q", i)))
-			}
-		}
-		inEachQueue("XGROUP CREATE # g 0 MKSTREAM")
-		for id := range 3 {
-			inEachQueue(fmt.Sprintf("XADD # %d-0 v %s", id+1, strings.Repeat(kilobyte, 20)))
-		}
-		inEachQueue("XADD # 4-0 v small")
-		inEachQueue(removal)
-		r.playLines("SET q1 text\nDEL q2\nRENAME q3 renamed\nMOVE q4 1\ntick 1100")
-		kept := r.ex.Memory().Used()
-		if kept < 1600<<10 {
-			t.Fatalf("%s: a roomy server keeps only %d bytes", removal, kept)
-		}
-		r.playLines(fmt.Sprintf("CONFIG SET maxmemory %d\ntick 1100", kept*9/10))
-		r.play("XLEN q0 => :0\nXADD q0 5-0 v 1")
-		r.wantMemoryBelow(1200)
-	}
-}
-
 func TestHistoryMakesRoom(t *testing.T) {
 	r := newRig(t, "maxmemory", "1200kb")
 	r.playLines("G\nXCFGSET s TRACE 1d\n" + strings.Repeat("XADD s * v 1\n", 100) + "R\ntick 100")

@@ -3,11 +3,9 @@ package executor
 import (
 	"time"
 
-	"github.com/streamd/streamd/server/internal/memwatch"
 	"github.com/streamd/streamd/server/internal/room"
 	"github.com/streamd/streamd/server/machine/streams"
 	"github.com/streamd/streamd/server/session"
-	"github.com/streamd/streamd/server/shard"
 )
 
 const (
@@ -161,7 +159,6 @@ func (ex *Executor) periodic(second bool) {
 	if second {
 		ex.closeIdle()
 		ex.disk.evictLoads()
-		freeSpareBlocks(ex.shards, ex.memory)
 		ex.saver.Tick()
 		ex.sources.Tick(ex.batchStart)
 	}
@@ -177,17 +174,6 @@ func (ex *Executor) watchMemory() {
 		sh.Machine.Ample = ample
 	}
 	shrinkScripts(ex.node.Scripts, ex.memory)
-}
-
-// freeSpareBlocks acts only while producers are refused. Before that, the next jobs would replace
-// the blocks, and their garbage can kill a server that is fragmented.
-func freeSpareBlocks(shards []*shard.Shard, memory *memwatch.Watch) {
-	if memory.Stage() < room.Full {
-		return
-	}
-	for _, sh := range shards {
-		sh.Machine.FreeSpareBlocks()
-	}
 }
 
 // countedAtOnce is how many keys one tick looks at for stream-stats. This takes a millisecond or

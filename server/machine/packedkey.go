@@ -316,18 +316,6 @@ func (m *Machine) Rest(nowMS int64) {
 	m.packStreams(packedInRest)
 }
 
-// FreeSpareBlocks frees the spare blocks of the small streams that are not packed. Those of drained
-// queues could keep a server full. It is called between ops, and changes no data.
-func (m *Machine) FreeSpareBlocks() {
-	for _, o := range m.recentStreams {
-		if o.home != nil && o.kind == TypeStream { // SET may have replaced it
-			freed := o.Stream.FreeSpareBlocks()
-			o.counted -= freed
-			o.home.bytes -= freed
-		}
-	}
-}
-
 func (m *Machine) packStreams(limit int) {
 	for ; limit > 0 && len(m.recentStreams) > maxRecentStreams && !m.keepsOldest(); limit-- {
 		m.packOldest(&m.recentStreams, len(m.recentStreams)-1)

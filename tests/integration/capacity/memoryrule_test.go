@@ -113,18 +113,7 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 		m.mustRun("XADD other * f v")
 	}
 	m.check(nodes, "the bad deployment")
-	for _, p := range nodes {
-		if load.Saved {
-			kit.Rewrite(t, p.Client())
-		}
-	}
-	for _, p := range nodes {
-		p.Kill()
-	}
-	for _, p := range nodes {
-		p.Start()
-	}
-	c.Client = c.leader().Client()
+	m.restart(t, nodes, load.Saved)
 	m.check(nodes, "the restart")
 
 	for queue := range m.groups {
@@ -146,10 +135,32 @@ func (l memoryLimit) try(t *testing.T, load memoryLoad) {
 			return left < before
 		})
 	}
+	if m.MessageBytes > 2048 && m.Queues*spareBlockBytes > l.bytes {
+		m.restart(t, nodes, true) // the manual's cure for the spare blocks of drained queues
+	}
 	kit.Until(t, "the server takes writes again", func() bool {
 		return m.run("SETRANGE ballast %d x", l.bytes/32).Err() == nil && m.run("XADD other * f v").Err() == nil
 	})
 	m.check(nodes, "the good deployment")
+}
+
+// spareBlockBytes is what a drained queue of entries above 2 KiB can keep.
+const spareBlockBytes = 512 << 10
+
+// restart kills all servers, and starts them again. saved says that they write a snapshot first.
+func (m *memoryRun) restart(t *testing.T, nodes []*kit.Process, saved bool) {
+	for _, p := range nodes {
+		if saved {
+			kit.Rewrite(t, p.Client())
+		}
+	}
+	for _, p := range nodes {
+		p.Kill()
+	}
+	for _, p := range nodes {
+		p.Start()
+	}
+	m.Client = m.leader().Client()
 }
 
 // pendingBytes is about the memory of a pending entry that has a key of its own, a time for its
