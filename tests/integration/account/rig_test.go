@@ -201,6 +201,10 @@ func (r *rig) holdAtLimit() (stalled bool) {
 			r.fill()
 		}
 	}
+	if r.limit == disk {
+		// For a second, the producer's last try would delete the history that a quick drain leaves.
+		kit.Pause(r.t.Context(), 2*time.Second)
+	}
 	return false
 }
 

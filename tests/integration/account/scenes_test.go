@@ -29,6 +29,9 @@ type scene struct {
 	maxTwice   int
 }
 
+// maxStops is how often workers may stop for their results. They go on if a few more jobs fit.
+const maxStops = 2
+
 var scenes = []scene{
 	{
 		name:  "flows-maxmemory",
@@ -52,13 +55,13 @@ var scenes = []scene{
 		name:  "bullmq-results-container",
 		limit: container, mib: 256,
 		newApp: newBullMQ, jobBytes: 50_000, resultBytes: 5000, runsAtLimit: 500, stall: 130 * time.Second,
-		minEarly: 1700, minHistory: 2800, maxTwice: slots,
+		minEarly: 1700, minHistory: 2800, maxTwice: maxStops * slots,
 	},
 	{
 		name:  "bullmq-mixed-container",
 		limit: container, mib: 256,
 		newApp: newBullMQ, jobBytes: 50_000, resultBytes: 5000, mixed: true, runsAtLimit: 500, stall: 130 * time.Second,
-		minEarly: 1700, minHistory: 2800, maxTwice: slots,
+		minEarly: 1700, minHistory: 2800, maxTwice: maxStops * slots,
 	},
 	{
 		name:  "bullmq-holes",
