@@ -167,7 +167,9 @@ func (c *calls) backups() {
 	target := c.dir + "/backup/orders"
 	p := kit.StartTCP(c.t, kit.PlainBinary, "--backup-target", target, "--backup-interval", "200ms")
 	c.talksTo(p)
-	p.Client().RunLines("XADD orders * item pen", "SAVE", "XADD orders * item ink")
+	p.Client().RunLines("XADD orders * item pen")
+	p.Eventually("+OK", "SAVE") // the first backup may be writing its snapshot
+	p.Client().RunLines("XADD orders * item ink")
 	moment := time.UnixMilli(kit.Uploaded(c.t, target)).UTC().Format(time.RFC3339Nano)
 	c.means("'10m ago'", moment, "14:02", moment)
 	plain := c.words
