@@ -202,7 +202,7 @@ func (r *rig) holdAtLimit() (stalled bool) {
 		}
 	}
 	if r.limit == disk {
-		// For a second, the producer's last try would delete the history that a quick drain leaves.
+		// A refused XADD counts as arriving for a second, and would delete what workers finish then.
 		kit.Pause(r.t.Context(), 2*time.Second)
 	}
 	return false

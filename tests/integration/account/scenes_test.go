@@ -55,7 +55,7 @@ var scenes = []scene{
 		name:  "bullmq-results-container",
 		limit: container, mib: 256,
 		newApp: newBullMQ, jobBytes: 50_000, resultBytes: 5000, runsAtLimit: 500, stall: 130 * time.Second,
-		minEarly: 1700, minHistory: 2800, maxTwice: maxStops * slots,
+		minEarly: 1700, minHistory: 2800, maxTwice: slots,
 	},
 	{
 		name:  "bullmq-mixed-container",
