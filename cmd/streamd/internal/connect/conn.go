@@ -22,18 +22,7 @@ type Endpoint struct {
 	// Transport replaces the dialer of package net, if it is set.
 	Transport func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	loadTLS func() (*tls.Config, error) // reads the files of TLSConfig again; nil: it cannot
-}
-
-// currentTLS returns a configuration for one connection. While a renewal has replaced only some of
-// the files, that is the first one.
-func (e Endpoint) currentTLS() *tls.Config {
-	if e.loadTLS != nil {
-		if config, err := e.loadTLS(); err == nil {
-			return config
-		}
-	}
-	return e.TLSConfig.Clone()
+	renewal *renewal // nil: the files of TLSConfig cannot be read again
 }
 
 // Conn talks RESP2 to one server. It connects at its first request, and never again by itself, so
@@ -140,15 +129,16 @@ func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) 
 	if err != nil || e.TLSConfig == nil {
 		return conn, err
 	}
-	config := e.currentTLS()
+	config, refused := e.renewal.choose(e.TLSConfig, addr)
 	host, _, _ := net.SplitHostPort(addr) // "" for a socket
 	config.ServerName = cmp.Or(config.ServerName, host)
 	secure := tls.Client(conn, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
+		refused()
 		_ = conn.Close()
 		return nil, fmt.Errorf("TLS with %s: %w", addr, err)
 	}
-	return secure, nil
+	return secureConn{secure, refused}, nil
 }
 
 func (c *Conn) logIn(ping bool) (err error) {

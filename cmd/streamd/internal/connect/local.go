@@ -56,8 +56,8 @@ func (e *Endpoint) findLocal(file string) error {
 	case port == 0 && st.TLSPort() != 0:
 		port = st.TLSPort()
 		if e.TLSConfig == nil {
-			e.loadTLS = func() (*tls.Config, error) { return ownTLS(st) }
-			e.TLSConfig, err = e.loadTLS()
+			e.renewal = &renewal{load: func() (*tls.Config, error) { return ownTLS(st) }}
+			e.TLSConfig, err = e.renewal.load()
 		}
 	case port == 0:
 		e.Network, e.Addr = "unix", st.UnixSocket()

@@ -51,7 +51,7 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 		return e, cli.Usagef("--%suser needs --%[1]spassword, or %s", l.FlagPrefix, l.Variable())
 	}
 	if e.Login.TLS && !slices.ContainsFunc([]string{l.CACert, l.Cert, l.Key}, isPipe) {
-		e.loadTLS = e.Login.tlsConfig
+		e.renewal = &renewal{load: e.Login.tlsConfig}
 	}
 	if e.TLSConfig, err = e.Login.tlsConfig(); err == nil && addr == "" {
 		err = e.findLocal(file)
