@@ -132,13 +132,12 @@ func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) 
 	config, refused := e.renewal.choose(e.TLSConfig, addr)
 	host, _, _ := net.SplitHostPort(addr) // "" for a socket
 	config.ServerName = cmp.Or(config.ServerName, host)
-	secure := tls.Client(conn, config)
+	secure := &secureConn{Conn: tls.Client(conn, config), refused: refused}
 	if err := secure.HandshakeContext(ctx); err != nil {
-		refused()
 		_ = conn.Close()
-		return nil, fmt.Errorf("TLS with %s: %w", addr, err)
+		return nil, fmt.Errorf("TLS with %s: %w", addr, secure.check(err))
 	}
-	return secureConn{secure, refused}, nil
+	return secure, nil
 }
 
 func (c *Conn) logIn(ping bool) (err error) {

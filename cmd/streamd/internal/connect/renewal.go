@@ -5,41 +5,68 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 )
 
-// renewal reads the TLS files for each connection. They can be replaced before a server is ready for
-// them, so after a refusal that server gets the configuration of the start, and then the files again.
+// renewal reads the TLS files again when a server refuses a connection. It waits for that, because
+// the files can be replaced before the server is ready for them. If it refuses those too, the
+// configuration of the start has the next turn.
 type renewal struct {
-	load   func() (*tls.Config, error)
-	behind sync.Map // the addresses that have refused the files
+	load    func() (*tls.Config, error)
+	renewed sync.Map // a *tls.Config for each address that does not get that of the start
 }
 
-// choose returns a configuration for one connection, and a function to call if it is refused. A nil
-// renewal always chooses the first.
+// choose returns a configuration for one connection, and a function to call if that fails before
+// its first answer. A nil renewal always chooses the first.
 func (r *renewal) choose(first *tls.Config, addr string) (config *tls.Config, refused func()) {
 	if r == nil {
 		return first.Clone(), func() {}
 	}
-	_, behind := r.behind.Load(addr)
-	if !behind {
-		config, err := r.load() // fails while only one file of a pair is replaced
+	if renewed, ok := r.renewed.Load(addr); ok {
+		return renewed.(*tls.Config).Clone(), func() { r.renewed.CompareAndDelete(addr, renewed) }
+	}
+	return first.Clone(), func() {
+		renewed, err := r.load() // fails while only one file of a pair is replaced
 		if err == nil {
-			return config, func() { r.behind.Store(addr, true) }
+			r.renewed.Store(addr, renewed)
 		}
 	}
-	return first.Clone(), func() { r.behind.Delete(addr) }
 }
 
-// secureConn reports an alert of the server. TLS 1.3 refuses a client only after its handshake.
+// secureConn notices a refusal. TLS 1.3 refuses a client after its handshake, and a proxy may only
+// hang up.
 type secureConn struct {
 	*tls.Conn
-	refused func()
+	refused  func()
+	answered atomic.Bool
 }
 
-func (c secureConn) Read(p []byte) (int, error) {
+func (c *secureConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
-		c.refused()
+	if n > 0 {
+		c.answered.Store(true)
 	}
-	return n, err
+	return n, c.check(err)
+}
+
+func (c *secureConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	return n, c.check(err)
+}
+
+// check returns a refusal without its type, by which a worker would take it for final.
+func (c *secureConn) check(err error) error {
+	if err == nil || c.answered.Load() || errors.Is(err, net.ErrClosed) {
+		return err
+	}
+	if failure, ok := errors.AsType[net.Error](err); ok && failure.Timeout() {
+		return err
+	}
+	c.refused()
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	op, _ := errors.AsType[*net.OpError](err)
+	if untrusted || op != nil && op.Op == "remote error" {
+		return errors.New(err.Error())
+	}
+	return err
 }

@@ -2,8 +2,6 @@ package work
 
 import (
 	"context"
-	"crypto/tls"
-	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -33,22 +31,10 @@ func newLeaderClient(finder *connect.Client, group string) *leaderClient {
 		DB:       o.DB,
 		Protocol: 2,
 		Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			conn, err := o.Dial(ctx, *c.leader.Load())
-			return conn, hideHandshake(err)
+			return o.Dial(ctx, *c.leader.Load())
 		},
 	})
 	return c
-}
-
-// hideHandshake makes a failed TLS handshake an ordinary error, at which the worker does not end.
-// The finder has just got through, so a certificate is being renewed.
-func hideHandshake(err error) error {
-	var untrusted *tls.CertificateVerificationError
-	var op *net.OpError
-	if errors.As(err, &untrusted) || errors.As(err, &op) && op.Op == "remote error" {
-		return errors.New(err.Error())
-	}
-	return err
 }
 
 // ReloadState has nothing to do, because MasterForKey always asks.
