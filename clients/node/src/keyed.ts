@@ -6,7 +6,7 @@ import { entryWords, type Fields } from "./values";
 export const KEYS = Symbol("keys");
 const ORIGIN = Symbol("origin");
 
-export type Keyed = Fields & { [KEYS]?: AddOptions; [ORIGIN]?: number };
+export type Keyed = Fields & { [KEYS]?: AddOptions; [ORIGIN]?: symbol };
 
 /** Returns the marks, but none that occurs twice: one message may be the template of others. */
 function unshared<T>(marks: T[]): (T | undefined)[] {
@@ -15,16 +15,17 @@ function unshared<T>(marks: T[]): (T | undefined)[] {
   return marks.map((mark) => (shared.get(mark) ? undefined : mark));
 }
 
-/** Returns a copy for middleware. It has its index in place of its keys, which so count in no other call. */
-export function copyForMiddleware({ [KEYS]: keys, ...fields }: Keyed, index: number): Keyed {
-  return { ...fields, ...(keys && { [ORIGIN]: index }) };
+/** Returns a copy for middleware. It has a mark in place of its keys, which so count in no other call. */
+export function copyForMiddleware({ [KEYS]: keys, ...fields }: Keyed, mark: symbol): Keyed {
+  return { ...fields, ...(keys && { [ORIGIN]: mark }) };
 }
 
 /** Gives the messages that middleware has passed on their keys back. */
-export function restoreKeys(originals: Keyed[], passed: readonly Keyed[]): readonly Keyed[] {
+export function restoreKeys(originals: Keyed[], marks: symbol[], passed: readonly Keyed[]): readonly Keyed[] {
   if (!originals.some((message) => message[KEYS])) return passed;
   for (const message of passed) entryWords(message); // a copy would turn an array into fields
-  const marked = unshared(passed.map((message) => message[ORIGIN]));
+  const indexOf = new Map<unknown, number>(marks.map((mark, index) => [mark, index]));
+  const marked = unshared(passed.map((message) => indexOf.get(message[ORIGIN])));
   const found = new Set(marked);
   const byData = new Map<unknown, number[]>(); // structuredClone drops symbols
   for (const [i, { data }] of originals.entries()) {

@@ -33,6 +33,19 @@ test("copies: rebuilt data may equal that of another job", async () => {
   equal(await throughMiddleware(lastAsTemplate), "1223");
 });
 
+test("copies: middleware passes on a copy from an earlier call", async () => {
+  const cache = new Map();
+  const layer = (addition, next) => {
+    for (const m of addition.messages) cache.set(m.data, cache.get(m.data) ?? { ...m, signature: "x" });
+    addition.messages = addition.messages.map((m) => cache.get(m.data));
+    return next();
+  };
+  const fake = new FakeClient();
+  const queue = new Queue(fake, "s", { addMiddleware: [layer] });
+  for (const batch of [[1, 2], [2, 1], [2], [3, 1]]) await index.addMany(queue, batch);
+  deepEqual(fake.added().map(({ fields, unique }) => unique === `job:1:j:${fields.data}`), Array(7).fill(true));
+});
+
 test("copies: middleware passes on something that is no message", async () => {
   await rejects(throughMiddleware((all) => all.map((m) => Object.entries(m).flat())), /needs an object/);
 });
