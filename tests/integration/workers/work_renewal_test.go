@@ -8,7 +8,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -85,15 +87,24 @@ func TestWorkGetsACertificateBeforeItsUserExists(t *testing.T) {
 	c := kit.StartStreamd(t, kit.Binary, append(certs.Flags(port), "--tls-auth-clients-user", "CN")...).Client()
 	c.RunLines("ACL SETUSER worker on ~* &* +@all")
 	c.Want("+OK", "CONFIG", "SET", "requirepass", "secret")
-	w := startTLSWorker(t, c, "127.0.0.1:"+port, certs)
+	link := startBadLink(t, "127.0.0.1:"+port, 0)
+	w := startTLSWorker(t, c, link.addr, certs)
 	w.install(certs, "next.crt", "next.key")
 	w.reconnects("too early")
+	var cuts atomic.Int64
+	link.breaks.Store(new(func(bytes []byte) bool {
+		const handshake = 22 // the type of a TLS record
+		return bytes[0] == handshake && cuts.Add(1) == 1
+	}))
+	w.reconnects("after a hang-up")
 }
 
-// nginx refuses a certificate in this way.
+// nginx refuses an expired certificate in this way.
 func TestWorkRenewsBehindAProxyThatHangsUp(t *testing.T) {
 	t.Parallel()
-	certs := kit.NewCertificates(t, "worker", "next")
+	certs := kit.NewCertificates(t, "next")
+	authority := kit.Must[*peer.Authority](t)(peer.NewAuthority("test", time.Now()))
+	kit.Equal(t, "an expired certificate", authority.SaveClient(certs.Dir, "worker", time.Now().AddDate(-30, 0, 0)), nil)
 	p := kit.StartStreamd(t, kit.Binary)
 	pair := kit.Must[tls.Certificate](t)(tls.LoadX509KeyPair(certs.Path("server.crt"), certs.Path("server.key")))
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert}
@@ -108,7 +119,6 @@ func TestWorkRenewsBehindAProxyThatHangsUp(t *testing.T) {
 	}()
 	w := startTLSWorker(t, p.Client(), listener.Addr().String(), certs)
 	w.install(certs, "next.crt", "next.key")
-	w.reconnects("too early")
 	admitted.Store("next")
 	w.reconnects("renewed")
 }

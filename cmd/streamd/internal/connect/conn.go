@@ -132,7 +132,7 @@ func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) 
 	config, refused := e.renewal.choose(e.TLSConfig, addr)
 	host, _, _ := net.SplitHostPort(addr) // "" for a socket
 	config.ServerName = cmp.Or(config.ServerName, host)
-	secure := &secureConn{Conn: tls.Client(conn, config), refused: refused}
+	secure := &secureConn{Conn: tls.Client(conn, config), refused: refused, expired: hasExpired(config)}
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("TLS with %s: %w", addr, secure.check(err))

@@ -82,6 +82,8 @@ func reachable(bind []string) string {
 	}
 }
 
+var errOtherCertificate = errors.New("the server's certificate differs from the one in tls-cert-file")
+
 // ownTLS returns the TLS configuration for connecting to a server whose certificate is in the
 // settings. The server must present exactly that certificate. The names in it are not checked.
 func ownTLS(st *settings.Settings) (*tls.Config, error) {
@@ -94,7 +96,7 @@ func ownTLS(st *settings.Settings) (*tls.Config, error) {
 		if bytes.Equal(state.PeerCertificates[0].Raw, store.Server().Certificates[0].Certificate[0]) {
 			return nil
 		}
-		return errors.New("the server's certificate differs from the one in tls-cert-file")
+		return errOtherCertificate
 	}
 	return config, nil
 }

@@ -95,6 +95,7 @@ func (l Login) tlsConfig() (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--cert and --key: %w", err)
 	}
+	c.Certificates = []tls.Certificate{pair}
 	// Send the certificate regardless of which authorities the server accepts. Otherwise the server
 	// would only report a missing certificate.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
