@@ -28,10 +28,10 @@ class InThread(unittest.TestCase):
     def handler(self, job: Callable[[], None]) -> Any:
         return lambda m: job()
 
-    def work(self, backend: str, location: str, count: int, job: Callable[[], None]) -> None:
+    def work(self, backend: str, location: str, count: int, job: Callable[[], None], **options: object) -> None:
         queue = Queue(client, self.id())
         queue.add_many([{"n": 1}] * count)
-        with override_settings(CACHES={"default": {"BACKEND": backend, "LOCATION": location}}):
+        with override_settings(CACHES={"default": {"BACKEND": backend, "LOCATION": location, "OPTIONS": options}}):
             queue.work("g", self.handler(job), middleware=[database_connections], attempts=1, until_empty=True)
 
     def start_memcached(self, path: str) -> None:
@@ -66,6 +66,17 @@ class InThread(unittest.TestCase):
                 ids.clear()
                 self.work(backend, URL, 20, job)
                 self.assertEqual(ids, [ids[0]] * 20)
+
+    def test_django_redis_keeps_a_client_with_its_own_connection(self) -> None:
+        clients: list[object] = []
+        self.work(
+            "django_redis.cache.RedisCache",
+            URL,
+            20,
+            lambda: clients.append(cache.client.get_client()),
+            REDIS_CLIENT_KWARGS={"single_connection_client": True},
+        )
+        self.assertEqual(clients, [clients[0]] * 20)
 
 
 class InTask(InThread):

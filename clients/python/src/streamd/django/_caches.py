@@ -8,6 +8,8 @@ from typing import Any
 from django.core.cache import BaseCache, caches
 from django.core.cache.backends.memcached import PyLibMCCache
 
+_KEPT_PACKAGES = {"django_redis", "django_valkey"}  # their close() does nothing by default
+
 
 class _Kept(threading.local):
     def __init__(self) -> None:
@@ -48,7 +50,8 @@ def _new_clients() -> dict[str, Any]:
 
 def _stays_open(backend: Any) -> bool:
     """Reports whether close() does nothing. Other clients may remember an outage for minutes, as pymemcache does."""
-    return backend.close in (BaseCache.close, PyLibMCCache.close)
+    packages = {base.__module__.partition(".")[0] for base in backend.__mro__}
+    return backend.close in (BaseCache.close, PyLibMCCache.close) or bool(packages & _KEPT_PACKAGES)
 
 
 def _is_asynchronous(backend: Any) -> bool:
