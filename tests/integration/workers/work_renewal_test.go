@@ -87,7 +87,15 @@ func TestWorkGetsACertificateBeforeItsUserExists(t *testing.T) {
 	c := kit.StartStreamd(t, kit.Binary, append(certs.Flags(port), "--tls-auth-clients-user", "CN")...).Client()
 	c.RunLines("ACL SETUSER worker on ~* &* +@all")
 	c.Want("+OK", "CONFIG", "SET", "requirepass", "secret")
-	link := startBadLink(t, "127.0.0.1:"+port, 0)
+	otherPort := kit.FreePort(t)
+	kit.StartStreamd(t, kit.Binary, kit.NewCertificates(t).Flags(otherPort)...)
+	var misroutes atomic.Bool
+	link := startRoutedLink(t, func() string {
+		if misroutes.Swap(false) {
+			return "127.0.0.1:" + otherPort
+		}
+		return "127.0.0.1:" + port
+	}, 0)
 	w := startTLSWorker(t, c, link.addr, certs)
 	w.install(certs, "next.crt", "next.key")
 	w.reconnects("too early")
@@ -97,6 +105,8 @@ func TestWorkGetsACertificateBeforeItsUserExists(t *testing.T) {
 		return bytes[0] == handshake && cuts.Add(1) == 1
 	}))
 	w.reconnects("after a hang-up")
+	misroutes.Store(true)
+	w.reconnects("after a server of another authority")
 }
 
 // nginx refuses an expired certificate in this way.

@@ -129,10 +129,7 @@ func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) 
 	if err != nil || e.TLSConfig == nil {
 		return conn, err
 	}
-	config, refused := e.renewal.choose(e.TLSConfig, addr)
-	host, _, _ := net.SplitHostPort(addr) // "" for a socket
-	config.ServerName = cmp.Or(config.ServerName, host)
-	secure := &secureConn{Conn: tls.Client(conn, config), refused: refused, expired: hasExpired(config)}
+	secure := e.renewal.secure(conn, e.TLSConfig, addr)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("TLS with %s: %w", addr, secure.check(err))

@@ -1,51 +1,72 @@
 package connect
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// renewal reads the TLS files again when a certificate is refused. It waits for that, because the
-// files can be replaced before the server is ready for them. If they are refused too, the
-// configuration of the start has the next turn.
+// renewal chooses between the TLS files of the start and those of now. The files can be replaced
+// before a server is ready for them, so each part stays as it is until that part is refused.
 type renewal struct {
 	load    func() (*tls.Config, error)
-	renewed sync.Map // a *tls.Config for each address that does not get that of the start
+	servers sync.Map // a *renewedParts for each address
 }
 
-// choose returns a configuration for one connection, and a function to call at a refusal. A nil
-// renewal always chooses the first.
-func (r *renewal) choose(first *tls.Config, addr string) (config *tls.Config, refused func()) {
-	if r == nil {
-		return first.Clone(), func() {}
+// renewedParts says which parts of a configuration come from the files as they are now.
+type renewedParts struct {
+	trust atomic.Bool // how the server's certificate is checked
+	pair  atomic.Bool // the client's certificate and key
+}
+
+// secure begins TLS on a connection. A nil renewal always uses the first configuration.
+func (r *renewal) secure(conn net.Conn, first *tls.Config, addr string) *secureConn {
+	c := &secureConn{next: new(renewedParts)}
+	now := first
+	if r != nil {
+		parts, _ := r.servers.LoadOrStore(addr, c.next)
+		c.next = parts.(*renewedParts)
+		c.newTrust = c.next.trust.Load()
+		c.newPair = c.next.pair.Load()
 	}
-	if renewed, ok := r.renewed.Load(addr); ok {
-		return renewed.(*tls.Config).Clone(), func() { r.renewed.CompareAndDelete(addr, renewed) }
-	}
-	return first.Clone(), func() {
-		renewed, err := r.load() // fails while only one file of a pair is replaced
+	if c.newTrust || c.newPair {
+		loaded, err := r.load() // fails while only one file of a pair is replaced
 		if err == nil {
-			r.renewed.Store(addr, renewed)
+			now = loaded
 		}
 	}
+	config := first.Clone()
+	if c.newTrust {
+		config.RootCAs = now.RootCAs
+		config.VerifyConnection = now.VerifyConnection
+	}
+	if c.newPair {
+		config.Certificates = now.Certificates
+		config.GetClientCertificate = now.GetClientCertificate
+	}
+	host, _, _ := net.SplitHostPort(addr) // "" for a socket
+	config.ServerName = cmp.Or(config.ServerName, host)
+	c.expired = slices.ContainsFunc(config.Certificates, hasExpired)
+	c.Conn = tls.Client(conn, config)
+	return c
 }
 
-// hasExpired reports whether the client's certificate has.
-func hasExpired(config *tls.Config) bool {
-	return slices.ContainsFunc(config.Certificates, func(c tls.Certificate) bool {
-		return c.Leaf != nil && time.Now().After(c.Leaf.NotAfter)
-	})
+func hasExpired(c tls.Certificate) bool {
+	return c.Leaf != nil && time.Now().After(c.Leaf.NotAfter)
 }
 
 // secureConn notices a refusal. TLS 1.3 refuses a client only after its handshake.
 type secureConn struct {
 	*tls.Conn
-	refused func()
-	expired bool // only then is a hang-up a refusal; otherwise it is an outage
+	newTrust bool
+	newPair  bool
+	expired  bool          // only then is a hang-up a refusal; otherwise it is an outage
+	next     *renewedParts // for later connections to this address
 }
 
 func (c *secureConn) Read(p []byte) (int, error) {
@@ -57,13 +78,15 @@ func (c *secureConn) Read(p []byte) (int, error) {
 func (c *secureConn) check(err error) error {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	op, _ := errors.AsType[*net.OpError](err)
-	alert := op != nil && op.Op == "remote error"
-	if untrusted || alert || errors.Is(err, errOtherCertificate) {
-		c.refused()
+	switch {
+	case untrusted || errors.Is(err, errOtherCertificate):
+		c.next.trust.Store(!c.newTrust)
 		return errors.New(err.Error())
-	}
-	if err != nil && c.expired {
-		c.refused()
+	case op != nil && op.Op == "remote error":
+		c.next.pair.Store(!c.newPair)
+		return errors.New(err.Error())
+	case err != nil && c.expired:
+		c.next.pair.Store(!c.newPair)
 	}
 	return err
 }
