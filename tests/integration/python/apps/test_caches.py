@@ -14,6 +14,7 @@ import redis
 from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.core.cache import cache
+from django.core.cache.backends.redis import RedisCache
 from django.test import override_settings
 
 from streamd import Message, Queue
@@ -22,6 +23,11 @@ from streamd.django import database_connections
 settings.configure()
 URL = os.environ["STREAMD_URL"]
 client: Any = redis.from_url(URL)
+
+
+class OwnClose(RedisCache):
+    def close(self, **kwargs: Any) -> None:
+        super().close(**kwargs)
 
 
 class InThread(unittest.TestCase):
@@ -60,6 +66,7 @@ class InThread(unittest.TestCase):
         ids: list[int] = []
         for backend, job in {
             "django.core.cache.backends.redis.RedisCache": lambda: ids.append(cache._cache.get_client().client_id()),
+            "test_caches.OwnClose": lambda: ids.append(cache._cache.get_client().client_id()),
             "django_redis.cache.RedisCache": lambda: ids.append(cache.client.get_client().client_id()),
         }.items():
             with self.subTest(backend):

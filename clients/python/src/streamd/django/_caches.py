@@ -6,9 +6,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from django.core.cache import BaseCache, caches
-from django.core.cache.backends.memcached import PyLibMCCache
-
-_KEPT_PACKAGES = {"django_redis", "django_valkey"}  # their close() does nothing by default
+from django.core.cache.backends.memcached import BaseMemcachedCache, PyLibMCCache
 
 
 class _Kept(threading.local):
@@ -43,15 +41,14 @@ def _new_clients() -> dict[str, Any]:
     for alias in caches:
         with suppress(Exception):  # only a job that uses this cache gets its error
             client = caches.create_connection(alias)
-            if _stays_open(type(client)) and not _is_asynchronous(type(client)):
+            if not _remembers_outages(type(client)) and not _is_asynchronous(type(client)):
                 clients[alias] = client
     return clients
 
 
-def _stays_open(backend: Any) -> bool:
-    """Reports whether close() does nothing. Other clients may remember an outage for minutes, as pymemcache does."""
-    packages = {base.__module__.partition(".")[0] for base in backend.__mro__}
-    return backend.close in (BaseCache.close, PyLibMCCache.close) or bool(packages & _KEPT_PACKAGES)
+def _remembers_outages(backend: Any) -> bool:
+    """A client of memcached can avoid a server for minutes after its return. Django keeps only pylibmc's open."""
+    return issubclass(backend, BaseMemcachedCache) and backend.close is not PyLibMCCache.close
 
 
 def _is_asynchronous(backend: Any) -> bool:
