@@ -2,6 +2,8 @@ package workers
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -88,7 +90,7 @@ func TestWorkGetsACertificateBeforeItsUserExists(t *testing.T) {
 	c.RunLines("ACL SETUSER worker on ~* &* +@all")
 	c.Want("+OK", "CONFIG", "SET", "requirepass", "secret")
 	otherPort := kit.FreePort(t)
-	kit.StartStreamd(t, kit.Binary, kit.NewCertificates(t).Flags(otherPort)...)
+	other := kit.StartStreamd(t, kit.Binary, kit.NewCertificates(t).Flags(otherPort)...).Client()
 	var misroutes atomic.Bool
 	link := startRoutedLink(t, func() string {
 		if misroutes.Swap(false) {
@@ -107,35 +109,47 @@ func TestWorkGetsACertificateBeforeItsUserExists(t *testing.T) {
 	w.reconnects("after a hang-up")
 	misroutes.Store(true)
 	w.reconnects("after a server of another authority")
+	other.Want("+OK", "CONFIG", "SET", "tls-cert-file", certs.Path("server.crt"), "tls-key-file", certs.Path("server.key"))
+	misroutes.Store(true)
+	w.reconnects("after a server that refuses the client")
 }
 
-// nginx refuses an expired certificate in this way.
-func TestWorkRenewsBehindAProxyThatHangsUp(t *testing.T) {
-	t.Parallel()
-	certs := kit.NewCertificates(t, "next")
-	authority := kit.Must[*peer.Authority](t)(peer.NewAuthority("test", time.Now()))
-	kit.Equal(t, "an expired certificate", authority.SaveClient(certs.Dir, "worker", time.Now().AddDate(-30, 0, 0)), nil)
-	p := kit.StartStreamd(t, kit.Binary)
+// pickyProxy ends TLS as nginx does: it hangs up on a client whose certificate it does not admit.
+type pickyProxy struct {
+	addr     string
+	admitted atomic.Pointer[x509.Certificate]
+	alerts   atomic.Bool // the next handshake ends with an alert
+}
+
+func startPickyProxy(t *testing.T, certs *kit.Certificates, socket string) *pickyProxy {
+	p := new(pickyProxy)
+	p.admit(certs, "worker")
 	pair := kit.Must[tls.Certificate](t)(tls.LoadX509KeyPair(certs.Path("server.crt"), certs.Path("server.key")))
-	config := &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert}
+	config := &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		if p.alerts.Swap(false) {
+			return nil, errors.New("reloading")
+		}
+		return &pair, nil
+	}
 	listener := kit.Must[net.Listener](t)(tls.Listen("tcp", "127.0.0.1:0", config))
 	t.Cleanup(func() { _ = listener.Close() })
-	var admitted atomic.Value
-	admitted.Store("worker")
+	p.addr = listener.Addr().String()
 	go func() {
 		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			go carryIfNamed(client.(*tls.Conn), admitted.Load().(string), p.Sock)
+			go p.carry(client.(*tls.Conn), socket)
 		}
 	}()
-	w := startTLSWorker(t, p.Client(), listener.Addr().String(), certs)
-	w.install(certs, "next.crt", "next.key")
-	admitted.Store("next")
-	w.reconnects("renewed")
+	return p
 }
 
-func carryIfNamed(client *tls.Conn, name, socket string) {
+func (p *pickyProxy) admit(certs *kit.Certificates, name string) {
+	p.admitted.Store(certs.Client(name).Certificates[0].Leaf)
+}
+
+func (p *pickyProxy) carry(client *tls.Conn, socket string) {
 	defer func() { _ = client.Close() }()
-	if client.Handshake() != nil || client.ConnectionState().PeerCertificates[0].Subject.CommonName != name {
+	if client.Handshake() != nil || !client.ConnectionState().PeerCertificates[0].Equal(p.admitted.Load()) {
 		return
 	}
 	server, err := net.Dial("unix", socket)
@@ -145,6 +159,30 @@ func carryIfNamed(client *tls.Conn, name, socket string) {
 	var link badLink
 	go link.carry(server, client, 0)
 	link.carry(client, server, 0)
+}
+
+func TestWorkRenewsBehindAProxyThatHangsUp(t *testing.T) {
+	t.Parallel()
+	certs := kit.NewCertificates(t, "next")
+	authority := kit.Must[*peer.Authority](t)(peer.NewAuthority("test", time.Now()))
+	kit.Equal(t, "an expired certificate", authority.SaveClient(certs.Dir, "worker", time.Now().AddDate(-30, 0, 0)), nil)
+	p := kit.StartStreamd(t, kit.Binary)
+	proxy := startPickyProxy(t, certs, p.Sock)
+	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
+	w.install(certs, "next.crt", "next.key")
+	proxy.admit(certs, "next")
+	w.reconnects("renewed")
+}
+
+func TestWorkReturnsToTheCertificateThatAProxyAdmits(t *testing.T) {
+	t.Parallel()
+	certs := kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	proxy := startPickyProxy(t, certs, p.Sock)
+	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
+	w.install(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
+	proxy.alerts.Store(true)
+	w.reconnects("after an alert")
 }
 
 // A renewal can fall between the search for the leader and the connection to it.

@@ -45,13 +45,13 @@ func (r *renewal) secure(conn net.Conn, first *tls.Config, addr string) *secureC
 		config.RootCAs = now.RootCAs
 		config.VerifyConnection = now.VerifyConnection
 	}
-	if c.newPair {
+	c.expired = slices.ContainsFunc(first.Certificates, hasExpired)
+	if c.newPair && (c.expired || slices.EqualFunc(first.Certificates, now.Certificates, sameUser)) {
 		config.Certificates = now.Certificates
 		config.GetClientCertificate = now.GetClientCertificate
 	}
 	host, _, _ := net.SplitHostPort(addr) // "" for a socket
 	config.ServerName = cmp.Or(config.ServerName, host)
-	c.expired = slices.ContainsFunc(config.Certificates, hasExpired)
 	c.Conn = tls.Client(conn, config)
 	return c
 }
@@ -60,17 +60,25 @@ func hasExpired(c tls.Certificate) bool {
 	return c.Leaf != nil && time.Now().After(c.Leaf.NotAfter)
 }
 
+// sameUser reports whether a server would log both in alike. Another user could lack permissions,
+// and that ends a worker.
+func sameUser(a, b tls.Certificate) bool {
+	return a.Leaf != nil && b.Leaf != nil && a.Leaf.Subject.CommonName == b.Leaf.Subject.CommonName
+}
+
 // secureConn notices a refusal. TLS 1.3 refuses a client only after its handshake.
 type secureConn struct {
 	*tls.Conn
 	newTrust bool
 	newPair  bool
-	expired  bool          // only then is a hang-up a refusal; otherwise it is an outage
+	expired  bool // the certificate of the start has expired
+	answered bool
 	next     *renewedParts // for later connections to this address
 }
 
 func (c *secureConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
+	c.answered = c.answered || n > 0
 	return n, c.check(err)
 }
 
@@ -85,7 +93,8 @@ func (c *secureConn) check(err error) error {
 	case op != nil && op.Op == "remote error":
 		c.next.pair.Store(!c.newPair)
 		return errors.New(err.Error())
-	case err != nil && c.expired:
+	case err != nil && !c.answered && (c.newPair || c.expired):
+		// Some proxies refuse by hanging up. For a valid pair of the start, that is an outage.
 		c.next.pair.Store(!c.newPair)
 	}
 	return err
