@@ -1,5 +1,6 @@
 """Django's cache clients from one job to the next, with the real backends."""
 
+import asyncio
 import getpass
 import os
 import socket
@@ -21,6 +22,7 @@ from streamd import Message, Queue
 from streamd.django import database_connections
 
 settings.configure()
+MEMCACHED = "django.core.cache.backends.memcached.PyMemcacheCache"
 URL = os.environ["STREAMD_URL"]
 client: Any = redis.from_url(URL)
 
@@ -57,10 +59,47 @@ class InThread(unittest.TestCase):
                 seen.append(cache.get("n"))
             except OSError:
                 seen.append("away")
-                self.start_memcached(path)
+                if len(seen) == 5:
+                    self.start_memcached(path)
+                raise
 
-        self.work("django.core.cache.backends.memcached.PyMemcacheCache", path, 3, job)
-        self.assertEqual(seen, ["away", 1, 1])
+        self.work(MEMCACHED, path, 7, job)
+        self.assertEqual(seen, ["away"] * 5 + [1, 1])
+
+    def test_one_of_two_memcached_is_away(self) -> None:
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.start_memcached(folder + "/here")
+        seen: list[int] = []
+
+        def job() -> None:
+            for n in range(50):
+                cache.set(f"key{n}", n)
+            seen.append(len(cache.get_many([f"key{n}" for n in range(50)])))
+
+        self.work(MEMCACHED, f"{folder}/here;{folder}/away", 5, job, retry_attempts=0)
+        self.assertEqual(seen, [50] * 4)
+
+    def test_memcached_keeps_a_client_that_ignores_errors(self) -> None:
+        clients: list[object] = []
+
+        def job() -> None:
+            clients.append(cache._cache)
+            raise ValueError("not the cache's fault")
+
+        self.work(MEMCACHED, "/nowhere", 3, job, ignore_exc=True)
+        self.assertEqual(clients, [clients[0]] * 3)
+
+    def test_subtasks_share_a_client_of_memcached(self) -> None:
+        clients: list[object] = []
+
+        async def subtask() -> None:
+            clients.append(cache._cache)
+
+        async def job() -> None:
+            await asyncio.gather(subtask(), subtask())
+
+        self.work(MEMCACHED, "/nowhere", 2, lambda: asyncio.run(job()))
+        self.assertEqual(clients, [clients[0]] * 4)
 
     def test_redis_connects_once(self) -> None:
         ids: list[int] = []

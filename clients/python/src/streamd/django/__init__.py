@@ -12,7 +12,7 @@ __all__ = ["database_connections"]
 def database_connections(message: Message) -> AbstractContextManager[None] | AbstractAsyncContextManager[None]:
     """Is middleware that closes broken and old database connections around a job, as around a request.
 
-    It also keeps the clients of Django's caches from one job to the next, apart from most clients of memcached.
+    It also keeps the clients of Django's caches from one job to the next.
     """
     try:
         asyncio.get_running_loop()

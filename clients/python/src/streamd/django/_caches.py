@@ -6,7 +6,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from django.core.cache import BaseCache, caches
-from django.core.cache.backends.memcached import BaseMemcachedCache, PyLibMCCache
+from django.core.cache.backends.memcached import PyMemcacheCache
 
 
 class _Kept(threading.local):
@@ -31,6 +31,10 @@ def kept_caches() -> Iterator[None]:
             caches[alias] = client
     try:
         yield
+    except Exception:
+        for client in clients.values():
+            _forget_outage(client)
+        raise
     finally:
         idle.append(clients)
 
@@ -41,14 +45,15 @@ def _new_clients() -> dict[str, Any]:
     for alias in caches:
         with suppress(Exception):  # only a job that uses this cache gets its error
             client = caches.create_connection(alias)
-            if not _remembers_outages(type(client)) and not _is_asynchronous(type(client)):
+            if not _is_asynchronous(type(client)):
                 clients[alias] = client
     return clients
 
 
-def _remembers_outages(backend: Any) -> bool:
-    """A client of memcached can avoid a server for minutes after its return. Django keeps only pylibmc's open."""
-    return issubclass(backend, BaseMemcachedCache) and backend.close is not PyLibMCCache.close
+def _forget_outage(client: Any) -> None:
+    """pymemcache avoids a server for minutes after an error. That helps only if it has others, or ignores errors."""
+    if isinstance(client, PyMemcacheCache) and len(client._servers) == 1 and not client._options.get("ignore_exc"):
+        vars(client).pop("_cache", None)  # Django makes another at the next call
 
 
 def _is_asynchronous(backend: Any) -> bool:
