@@ -7,12 +7,11 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -25,14 +24,19 @@ type tlsWorker struct {
 	out    suite.Log
 }
 
-// startTLSWorker starts with the certificate named worker, and awaits a first job.
 func startTLSWorker(t *testing.T, server *kit.Client, addr string, from *kit.Certificates) *tlsWorker {
+	return startTLSTool(t, server, addr, from, "work", "s", "g", "--", "cat")
+}
+
+// startTLSTool starts with the certificate named worker, and awaits a first job.
+func startTLSTool(t *testing.T, server *kit.Client, addr string, from *kit.Certificates, words ...string) *tlsWorker {
 	w := &tlsWorker{t: t, server: server, dir: t.TempDir()}
 	w.install(from, "ca.crt", "worker.crt", "worker.key")
-	cmd := kit.Command(t, kit.Binary, "work", "s", "g", "--addr", addr, "--tls",
+	cmd := kit.Command(t, kit.Binary, slices.Insert(words, 1, "--addr", addr, "--tls",
 		"--cacert", filepath.Join(w.dir, "ca.crt"), "--cert", filepath.Join(w.dir, "cert.crt"),
-		"--key", filepath.Join(w.dir, "cert.key"), "--", "cat")
+		"--key", filepath.Join(w.dir, "cert.key"))...)
 	cmd.Stdout = &w.out
+	cmd.Stderr = t.Output()
 	suite.Start(t, cmd)
 	w.runs("first")
 	return w
@@ -48,9 +52,15 @@ func (w *tlsWorker) install(from *kit.Certificates, files ...string) {
 	}
 }
 
+// gets installs files, and ends the connections that have begun without them.
+func (w *tlsWorker) gets(from *kit.Certificates, files ...string) {
+	w.install(from, files...)
+	w.reconnects("with new files")
+}
+
 func (w *tlsWorker) runs(job string) {
-	w.server.Do("XADD", "s", "*", "name", job)
-	kit.Until(w.t, job, func() bool { return strings.Contains(w.out.String(), job) })
+	id := string(w.server.Do("XADD", "s", "*", "name", job).Text)
+	kit.Until(w.t, job, func() bool { return strings.Contains(w.out.String(), id) })
 }
 
 func (w *tlsWorker) reconnects(job string) {
@@ -72,11 +82,10 @@ func TestWorkWithRenewedCertificate(t *testing.T) {
 			port := kit.FreePort(t)
 			c := kit.StartStreamd(t, kit.Binary, old.Flags(port)...).Client()
 			w := startTLSWorker(t, c, "127.0.0.1:"+port, old)
-			w.install(renewed, early...)
-			w.reconnects("too early")
+			w.gets(renewed, early...)
+			w.gets(renewed, "ca.crt", "worker.crt", "worker.key")
 			c.Want("+OK", "CONFIG", "SET", "tls-cert-file", renewed.Path("server.crt"),
 				"tls-key-file", renewed.Path("server.key"), "tls-ca-cert-file", renewed.Path("ca.crt"))
-			w.install(renewed, "ca.crt", "worker.crt", "worker.key")
 			w.reconnects("renewed")
 		})
 	}
@@ -89,29 +98,18 @@ func TestWorkGetsACertificateBeforeItsUserExists(t *testing.T) {
 	c := kit.StartStreamd(t, kit.Binary, append(certs.Flags(port), "--tls-auth-clients-user", "CN")...).Client()
 	c.RunLines("ACL SETUSER worker on ~* &* +@all")
 	c.Want("+OK", "CONFIG", "SET", "requirepass", "secret")
-	otherPort := kit.FreePort(t)
-	other := kit.StartStreamd(t, kit.Binary, kit.NewCertificates(t).Flags(otherPort)...).Client()
-	var misroutes atomic.Bool
-	link := startRoutedLink(t, func() string {
-		if misroutes.Swap(false) {
-			return "127.0.0.1:" + otherPort
-		}
-		return "127.0.0.1:" + port
-	}, 0)
+	link := startRoutedLink(t, func() string { return "127.0.0.1:" + port }, 0)
 	w := startTLSWorker(t, c, link.addr, certs)
-	w.install(certs, "next.crt", "next.key")
-	w.reconnects("too early")
-	var cuts atomic.Int64
+	w.gets(certs, "next.crt", "next.key")
+	var cuts atomic.Bool
 	link.breaks.Store(new(func(bytes []byte) bool {
 		const handshake = 22 // the type of a TLS record
-		return bytes[0] == handshake && cuts.Add(1) == 1
+		return bytes[0] == handshake && cuts.Swap(false)
 	}))
-	w.reconnects("after a hang-up")
-	misroutes.Store(true)
-	w.reconnects("after a server of another authority")
-	other.Want("+OK", "CONFIG", "SET", "tls-cert-file", certs.Path("server.crt"), "tls-key-file", certs.Path("server.key"))
-	misroutes.Store(true)
-	w.reconnects("after a server that refuses the client")
+	for range 10 { // the choice of a pair is random
+		cuts.Store(true)
+		w.reconnects("after a hang-up")
+	}
 }
 
 // pickyProxy ends TLS as nginx does: it hangs up on a client whose certificate it does not admit.
@@ -163,14 +161,12 @@ func (p *pickyProxy) carry(client *tls.Conn, socket string) {
 
 func TestWorkRenewsBehindAProxyThatHangsUp(t *testing.T) {
 	t.Parallel()
-	certs := kit.NewCertificates(t, "next")
-	authority := kit.Must[*peer.Authority](t)(peer.NewAuthority("test", time.Now()))
-	kit.Equal(t, "an expired certificate", authority.SaveClient(certs.Dir, "worker", time.Now().AddDate(-30, 0, 0)), nil)
+	certs, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
 	p := kit.StartStreamd(t, kit.Binary)
 	proxy := startPickyProxy(t, certs, p.Sock)
 	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
-	w.install(certs, "next.crt", "next.key")
-	proxy.admit(certs, "next")
+	w.gets(renewed, "worker.crt", "worker.key")
+	proxy.admit(renewed, "worker")
 	w.reconnects("renewed")
 }
 
@@ -180,27 +176,80 @@ func TestWorkReturnsToTheCertificateThatAProxyAdmits(t *testing.T) {
 	p := kit.StartStreamd(t, kit.Binary)
 	proxy := startPickyProxy(t, certs, p.Sock)
 	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
-	w.install(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
+	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
 	proxy.alerts.Store(true)
 	w.reconnects("after an alert")
+}
+
+// alternate sends all connections to one address, and after begin every second one to another.
+func alternate(t *testing.T, one, another string) (addr string, begin func()) {
+	var begun atomic.Bool
+	turn := 0
+	link := startRoutedLink(t, func() string {
+		if !begun.Load() {
+			return one
+		}
+		turn++
+		return []string{another, one}[turn%2]
+	}, 0)
+	return link.addr, func() { begun.Store(true) }
+}
+
+func TestWorkBehindProxiesOfTwoAuthorities(t *testing.T) {
+	t.Parallel()
+	old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	second := startPickyProxy(t, renewed, p.Sock)
+	second.admit(old, "worker")
+	addr, begin := alternate(t, startPickyProxy(t, old, p.Sock).addr, second.addr)
+	w := startTLSWorker(t, p.Client(), addr, old)
+	w.gets(renewed, "ca.crt")
+	begin()
+	w.reconnects("mixed")
+}
+
+func TestTailBehindProxiesThatAdmitDifferentPairs(t *testing.T) {
+	t.Parallel()
+	old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	first := startPickyProxy(t, old, p.Sock)
+	second := startPickyProxy(t, old, p.Sock)
+	second.admit(renewed, "worker")
+	addr, begin := alternate(t, first.addr, second.addr)
+	w := startTLSTool(t, p.Client(), addr, old, "tail", "-f", "s")
+	w.gets(renewed, "worker.crt", "worker.key")
+	begin()
+	for range 3 {
+		w.reconnects("mixed")
+	}
 }
 
 // A renewal can fall between the search for the leader and the connection to it.
 func TestWorkOutlastsARefusedHandshake(t *testing.T) {
 	t.Parallel()
-	right, wrong := kit.NewCertificates(t, "worker"), kit.NewCertificates(t)
-	port, otherPort := kit.FreePort(t), kit.FreePort(t)
-	p := kit.StartStreamd(t, kit.Binary, right.Flags(port)...)
-	kit.StartStreamd(t, kit.Binary, wrong.Flags(otherPort)...)
-	connections := 0
+	certs := kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	proxy := startPickyProxy(t, certs, p.Sock)
+	var left atomic.Int64
 	link := startRoutedLink(t, func() string {
-		connections++
-		if connections%2 == 0 && connections <= 6 {
-			return "127.0.0.1:" + otherPort
+		if n := left.Add(-1); n >= 0 && n%2 == 0 {
+			proxy.alerts.Store(true)
 		}
-		return "127.0.0.1:" + port
+		return proxy.addr
 	}, 0)
-	p.Client().RunLines("XADD s * name first")
-	kit.WantRun(t, 0, "first", "work", "s", "g", "--until-empty", "--addr", link.addr, "--tls", "--cacert", right.Path("ca.crt"),
+	w := startTLSWorker(t, p.Client(), link.addr, certs)
+	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
+	left.Store(6)
+	w.reconnects("after three alerts")
+}
+
+// Only a restart brings the system's new authorities, or new copies of the files.
+func TestWorkExitsIfItsFilesCannotHelp(t *testing.T) {
+	t.Parallel()
+	right, wrong := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	addr, begin := alternate(t, startPickyProxy(t, right, p.Sock).addr, startPickyProxy(t, wrong, p.Sock).addr)
+	begin()
+	kit.WantRun(t, 1, "unknown authority", "work", "s", "g", "--addr", addr, "--tls", "--cacert", right.Path("ca.crt"),
 		"--cert", right.Path("worker.crt"), "--key", right.Path("worker.key"), "--", "cat")
 }

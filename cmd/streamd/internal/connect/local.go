@@ -56,8 +56,8 @@ func (e *Endpoint) findLocal(file string) error {
 	case port == 0 && st.TLSPort() != 0:
 		port = st.TLSPort()
 		if e.TLSConfig == nil {
-			e.renewal = &renewal{load: func() (*tls.Config, error) { return ownTLS(st) }}
-			e.TLSConfig, err = e.renewal.load()
+			e.renewal = &renewal{load: func(first *tls.Config) (*tls.Config, error) { return ownTLS(st, first) }}
+			e.TLSConfig, err = ownTLS(st, nil)
 		}
 	case port == 0:
 		e.Network, e.Addr = "unix", st.UnixSocket()
@@ -82,11 +82,10 @@ func reachable(bind []string) string {
 	}
 }
 
-var errOtherCertificate = errors.New("the server's certificate differs from the one in tls-cert-file")
-
 // ownTLS returns the TLS configuration for connecting to a server whose certificate is in the
-// settings. The server must present exactly that certificate. The names in it are not checked.
-func ownTLS(st *settings.Settings) (*tls.Config, error) {
+// settings. The server must present exactly that certificate, or that of an earlier result, which
+// may be nil. The names in it are not checked.
+func ownTLS(st *settings.Settings, earlier *tls.Config) (*tls.Config, error) {
 	store, err := certs.Open(st.TLS(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
@@ -96,7 +95,10 @@ func ownTLS(st *settings.Settings) (*tls.Config, error) {
 		if bytes.Equal(state.PeerCertificates[0].Raw, store.Server().Certificates[0].Certificate[0]) {
 			return nil
 		}
-		return errOtherCertificate
+		if earlier != nil {
+			return earlier.VerifyConnection(state)
+		}
+		return errors.New("the server's certificate differs from the one in tls-cert-file")
 	}
 	return config, nil
 }

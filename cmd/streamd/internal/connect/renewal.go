@@ -4,51 +4,43 @@ import (
 	"cmp"
 	"crypto/tls"
 	"errors"
+	"math/rand/v2"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
-// renewal chooses between the TLS files of the start and those of now. The files can be replaced
-// before a server is ready for them, so each part stays as it is until that part is refused.
+// renewal adds the TLS files of now to those of the start, because the files can be replaced before
+// or after a server is ready for them.
 type renewal struct {
-	load    func() (*tls.Config, error)
-	servers sync.Map // a *renewedParts for each address
+	// load reads the files. The result also trusts the servers that first trusts.
+	load    func(first *tls.Config) (*tls.Config, error)
+	latest  atomic.Pointer[tls.Config] // load fails while only one file of a pair is replaced
+	choices sync.Map                   // an *atomic.Bool for each address: show the renewed pair
 }
 
-// renewedParts says which parts of a configuration come from the files as they are now.
-type renewedParts struct {
-	trust atomic.Bool // how the server's certificate is checked
-	pair  atomic.Bool // the client's certificate and key
+// current returns first if r is nil.
+func (r *renewal) current(first *tls.Config) *tls.Config {
+	if r == nil {
+		return first
+	}
+	if now, err := r.load(first); err == nil {
+		r.latest.Store(now)
+	}
+	return cmp.Or(r.latest.Load(), first)
 }
 
-// secure begins TLS on a connection. A nil renewal always uses the first configuration.
+// secure begins TLS on a connection.
 func (r *renewal) secure(conn net.Conn, first *tls.Config, addr string) *secureConn {
-	c := &secureConn{next: new(renewedParts)}
-	now := first
-	if r != nil {
-		parts, _ := r.servers.LoadOrStore(addr, c.next)
-		c.next = parts.(*renewedParts)
-		c.newTrust = c.next.trust.Load()
-		c.newPair = c.next.pair.Load()
+	c := new(secureConn)
+	config := r.current(first).Clone()
+	if renewsPair(config, first) {
+		choice, _ := r.choices.LoadOrStore(addr, new(atomic.Bool))
+		c.choice = choice.(*atomic.Bool)
 	}
-	if c.newTrust || c.newPair {
-		loaded, err := r.load() // fails while only one file of a pair is replaced
-		if err == nil {
-			now = loaded
-		}
-	}
-	config := first.Clone()
-	if c.newTrust {
-		config.RootCAs = now.RootCAs
-		config.VerifyConnection = now.VerifyConnection
-	}
-	c.expired = slices.ContainsFunc(first.Certificates, hasExpired)
-	if c.newPair && (c.expired || slices.EqualFunc(first.Certificates, now.Certificates, sameUser)) {
-		config.Certificates = now.Certificates
-		config.GetClientCertificate = now.GetClientCertificate
+	if c.choice == nil || !c.choice.Load() {
+		config.Certificates = first.Certificates
+		config.GetClientCertificate = first.GetClientCertificate
 	}
 	host, _, _ := net.SplitHostPort(addr) // "" for a socket
 	config.ServerName = cmp.Or(config.ServerName, host)
@@ -56,24 +48,22 @@ func (r *renewal) secure(conn net.Conn, first *tls.Config, addr string) *secureC
 	return c
 }
 
-func hasExpired(c tls.Certificate) bool {
-	return c.Leaf != nil && time.Now().After(c.Leaf.NotAfter)
+// renewsPair reports whether now has another certificate with the same name. Another name could log
+// in a user who lacks permissions, and that ends a worker.
+func renewsPair(now, first *tls.Config) bool {
+	if len(now.Certificates) == 0 || len(first.Certificates) == 0 {
+		return false
+	}
+	a, b := now.Certificates[0].Leaf, first.Certificates[0].Leaf
+	return a != nil && b != nil && !a.Equal(b) && a.Subject.CommonName == b.Subject.CommonName
 }
 
-// sameUser reports whether a server would log both in alike. Another user could lack permissions,
-// and that ends a worker.
-func sameUser(a, b tls.Certificate) bool {
-	return a.Leaf != nil && b.Leaf != nil && a.Leaf.Subject.CommonName == b.Leaf.Subject.CommonName
-}
-
-// secureConn notices a refusal. TLS 1.3 refuses a client only after its handshake.
+// secureConn notices a refusal. TLS 1.3 refuses a client only after its handshake, and some proxies
+// do so by hanging up.
 type secureConn struct {
 	*tls.Conn
-	newTrust bool
-	newPair  bool
-	expired  bool // the certificate of the start has expired
+	choice   *atomic.Bool // of later connections to this address; nil: there is only one pair
 	answered bool
-	next     *renewedParts // for later connections to this address
 }
 
 func (c *secureConn) Read(p []byte) (int, error) {
@@ -82,20 +72,14 @@ func (c *secureConn) Read(p []byte) (int, error) {
 	return n, c.check(err)
 }
 
-// check returns a refusal without its type, by which a worker would take it for final.
+// check draws the next pair after a failure. Taking turns could fall into step with a balancer.
 func (c *secureConn) check(err error) error {
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	op, _ := errors.AsType[*net.OpError](err)
-	switch {
-	case untrusted || errors.Is(err, errOtherCertificate):
-		c.next.trust.Store(!c.newTrust)
-		return errors.New(err.Error())
-	case op != nil && op.Op == "remote error":
-		c.next.pair.Store(!c.newPair)
-		return errors.New(err.Error())
-	case err != nil && !c.answered && (c.newPair || c.expired):
-		// Some proxies refuse by hanging up. For a valid pair of the start, that is an outage.
-		c.next.pair.Store(!c.newPair)
+	if err == nil || c.answered || c.choice == nil {
+		return err
+	}
+	c.choice.Store(rand.IntN(2) == 0)
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
+		return errors.New(err.Error()) // a worker takes the type of an alert for final
 	}
 	return err
 }
