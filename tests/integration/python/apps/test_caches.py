@@ -50,21 +50,33 @@ class InThread(unittest.TestCase):
                 time.sleep(0.01)
 
     def test_memcached_returns(self) -> None:
+        for away in range(6, 10):
+            for attempts in 0, 2:
+                with self.subTest(away=away, attempts=attempts):
+                    seen = self.outage(away, retry_attempts=attempts, retry_timeout=0)
+                    self.assertEqual(seen[:away], ["failed"] * away)
+                    self.assertEqual(seen[away + 1 :], [1, 1, 1])
+
+    def test_short_outage_of_memcached_gives_misses(self) -> None:
+        self.assertEqual(self.outage(3, retry_timeout=3600)[:3], ["failed", None, None])
+
+    def outage(self, away: int, **options: object) -> list[object]:
+        """Starts memcached after some jobs, runs four more, and returns what each has read."""
         path = self.enterContext(tempfile.TemporaryDirectory()) + "/socket"
         seen: list[object] = []
 
         def job() -> None:
+            if len(seen) == away:
+                self.start_memcached(path)
+            seen.append("failed")
             try:
                 cache.set("n", 1)
-                seen.append(cache.get("n"))
-            except OSError:
-                seen.append("away")
-                if len(seen) == 5:
-                    self.start_memcached(path)
-                raise
+                seen[-1] = cache.get("n")
+            except Exception as error:
+                raise RuntimeError("no cache") from error
 
-        self.work(MEMCACHED, path, 7, job)
-        self.assertEqual(seen, ["away"] * 5 + [1, 1])
+        self.work(MEMCACHED, path, away + 4, job, **options)
+        return seen
 
     def test_one_of_two_memcached_is_away(self) -> None:
         folder = self.enterContext(tempfile.TemporaryDirectory())
@@ -79,14 +91,14 @@ class InThread(unittest.TestCase):
         self.work(MEMCACHED, f"{folder}/here;{folder}/away", 5, job, retry_attempts=0)
         self.assertEqual(seen, [50] * 4)
 
-    def test_memcached_keeps_a_client_that_ignores_errors(self) -> None:
+    def test_memcached_keeps_its_client_after_other_errors(self) -> None:
         clients: list[object] = []
 
         def job() -> None:
             clients.append(cache._cache)
             raise ValueError("not the cache's fault")
 
-        self.work(MEMCACHED, "/nowhere", 3, job, ignore_exc=True)
+        self.work(MEMCACHED, "/nowhere", 3, job)
         self.assertEqual(clients, [clients[0]] * 3)
 
     def test_subtasks_share_a_client_of_memcached(self) -> None:

@@ -6,7 +6,8 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from django.core.cache import BaseCache, caches
-from django.core.cache.backends.memcached import PyMemcacheCache
+
+from ._pymemcache import try_again
 
 
 class _Kept(threading.local):
@@ -31,9 +32,9 @@ def kept_caches() -> Iterator[None]:
             caches[alias] = client
     try:
         yield
-    except Exception:
+    except Exception as error:
         for client in clients.values():
-            _forget_outage(client)
+            try_again(client, error)
         raise
     finally:
         idle.append(clients)
@@ -48,12 +49,6 @@ def _new_clients() -> dict[str, Any]:
             if not _is_asynchronous(type(client)):
                 clients[alias] = client
     return clients
-
-
-def _forget_outage(client: Any) -> None:
-    """pymemcache avoids a server for minutes after an error. That helps only if it has others, or ignores errors."""
-    if isinstance(client, PyMemcacheCache) and len(client._servers) == 1 and not client._options.get("ignore_exc"):
-        vars(client).pop("_cache", None)  # Django makes another at the next call
 
 
 def _is_asynchronous(backend: Any) -> bool:
