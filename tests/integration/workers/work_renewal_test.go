@@ -11,7 +11,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/streamd/streamd/cluster/peer"
 	"github.com/streamd/streamd/tests/integration/internal/kit"
 	"github.com/streamd/streamd/tests/suite"
 )
@@ -91,24 +93,27 @@ func TestWorkWithRenewedCertificate(t *testing.T) {
 	}
 }
 
-func TestWorkGetsACertificateBeforeItsUserExists(t *testing.T) {
+func TestTailGetsACertificateBeforeItsUserExists(t *testing.T) {
 	t.Parallel()
 	certs := kit.NewCertificates(t, "worker", "next")
 	port := kit.FreePort(t)
 	c := kit.StartStreamd(t, kit.Binary, append(certs.Flags(port), "--tls-auth-clients-user", "CN")...).Client()
 	c.RunLines("ACL SETUSER worker on ~* &* +@all")
 	c.Want("+OK", "CONFIG", "SET", "requirepass", "secret")
-	link := startRoutedLink(t, func() string { return "127.0.0.1:" + port }, 0)
-	w := startTLSWorker(t, c, link.addr, certs)
+	proxy := startPickyProxy(t, certs, "no socket")
+	var refuses atomic.Bool
+	link := startRoutedLink(t, func() string {
+		if refuses.Swap(false) {
+			proxy.alerts.Store(true)
+			return proxy.addr
+		}
+		return "127.0.0.1:" + port
+	}, 0)
+	w := startTLSTool(t, c, link.addr, certs, "tail", "-f", "s")
 	w.gets(certs, "next.crt", "next.key")
-	var cuts atomic.Bool
-	link.breaks.Store(new(func(bytes []byte) bool {
-		const handshake = 22 // the type of a TLS record
-		return bytes[0] == handshake && cuts.Swap(false)
-	}))
 	for range 10 { // the choice of a pair is random
-		cuts.Store(true)
-		w.reconnects("after a hang-up")
+		refuses.Store(true)
+		w.reconnects("after an alert")
 	}
 }
 
@@ -116,7 +121,9 @@ func TestWorkGetsACertificateBeforeItsUserExists(t *testing.T) {
 type pickyProxy struct {
 	addr     string
 	admitted atomic.Pointer[x509.Certificate]
-	alerts   atomic.Bool // the next handshake ends with an alert
+	alerts   atomic.Bool  // the next handshake ends with an alert
+	strict   atomic.Bool  // it refuses with an alert, not by hanging up
+	shown    atomic.Int64 // counts the certificates that it did not admit
 }
 
 func startPickyProxy(t *testing.T, certs *kit.Certificates, socket string) *pickyProxy {
@@ -129,6 +136,16 @@ func startPickyProxy(t *testing.T, certs *kit.Certificates, socket string) *pick
 			return nil, errors.New("reloading")
 		}
 		return &pair, nil
+	}
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		if state.PeerCertificates[0].Equal(p.admitted.Load()) {
+			return nil
+		}
+		p.shown.Add(1)
+		if p.strict.Load() {
+			return errors.New("not admitted")
+		}
+		return nil
 	}
 	listener := kit.Must[net.Listener](t)(tls.Listen("tcp", "127.0.0.1:0", config))
 	t.Cleanup(func() { _ = listener.Close() })
@@ -161,7 +178,9 @@ func (p *pickyProxy) carry(client *tls.Conn, socket string) {
 
 func TestWorkRenewsBehindAProxyThatHangsUp(t *testing.T) {
 	t.Parallel()
-	certs, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
+	certs, renewed := kit.NewCertificates(t), kit.NewCertificates(t, "worker")
+	authority := kit.Must[*peer.Authority](t)(peer.NewAuthority("test", time.Now()))
+	kit.Equal(t, "an expired certificate", authority.SaveClient(certs.Dir, "worker", time.Now().AddDate(-30, 0, 0)), nil)
 	p := kit.StartStreamd(t, kit.Binary)
 	proxy := startPickyProxy(t, certs, p.Sock)
 	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
@@ -177,8 +196,30 @@ func TestWorkReturnsToTheCertificateThatAProxyAdmits(t *testing.T) {
 	proxy := startPickyProxy(t, certs, p.Sock)
 	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
 	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
-	proxy.alerts.Store(true)
-	w.reconnects("after an alert")
+	for range 10 { // the choice of a pair is random
+		proxy.alerts.Store(true)
+		w.reconnects("after an alert")
+	}
+}
+
+func TestWorkKeepsItsCertificateThroughOutages(t *testing.T) {
+	t.Parallel()
+	certs := kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	proxy := startPickyProxy(t, certs, p.Sock)
+	link := startRoutedLink(t, func() string { return proxy.addr }, 0)
+	w := startTLSWorker(t, p.Client(), link.addr, certs)
+	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
+	var cuts atomic.Bool
+	link.breaks.Store(new(func(bytes []byte) bool {
+		const handshake = 22 // the type of a TLS record
+		return bytes[0] == handshake && cuts.Swap(false)
+	}))
+	for range 10 {
+		cuts.Store(true)
+		w.reconnects("after a hang-up")
+	}
+	kit.Equal(t, "other certificates", proxy.shown.Load(), 0)
 }
 
 // alternate sends all connections to one address, and after begin every second one to another.
@@ -215,6 +256,8 @@ func TestTailBehindProxiesThatAdmitDifferentPairs(t *testing.T) {
 	first := startPickyProxy(t, old, p.Sock)
 	second := startPickyProxy(t, old, p.Sock)
 	second.admit(renewed, "worker")
+	first.strict.Store(true)
+	second.strict.Store(true)
 	addr, begin := alternate(t, first.addr, second.addr)
 	w := startTLSTool(t, p.Client(), addr, old, "tail", "-f", "s")
 	w.gets(renewed, "worker.crt", "worker.key")

@@ -1,13 +1,16 @@
 package connect
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/tls"
 	"errors"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // renewal adds the TLS files of now to those of the start, because the files can be replaced before
@@ -34,11 +37,14 @@ func (r *renewal) current(first *tls.Config) *tls.Config {
 func (r *renewal) secure(conn net.Conn, first *tls.Config, addr string) *secureConn {
 	c := new(secureConn)
 	config := r.current(first).Clone()
+	renewed := false
 	if renewsPair(config, first) {
 		choice, _ := r.choices.LoadOrStore(addr, new(atomic.Bool))
 		c.choice = choice.(*atomic.Bool)
+		renewed = c.choice.Load()
+		c.doubtful = renewed || time.Now().After(first.Certificates[0].Leaf.NotAfter)
 	}
-	if c.choice == nil || !c.choice.Load() {
+	if !renewed {
 		config.Certificates = first.Certificates
 		config.GetClientCertificate = first.GetClientCertificate
 	}
@@ -54,31 +60,45 @@ func renewsPair(now, first *tls.Config) bool {
 	if len(now.Certificates) == 0 || len(first.Certificates) == 0 {
 		return false
 	}
-	a, b := now.Certificates[0].Leaf, first.Certificates[0].Leaf
-	return a != nil && b != nil && !a.Equal(b) && a.Subject.CommonName == b.Subject.CommonName
+	a, b := now.Certificates[0], first.Certificates[0]
+	if a.Leaf == nil || b.Leaf == nil || slices.EqualFunc(a.Certificate, b.Certificate, bytes.Equal) {
+		return false
+	}
+	return a.Leaf.Subject.CommonName == b.Leaf.Subject.CommonName
 }
 
-// secureConn notices a refusal. TLS 1.3 refuses a client only after its handshake, and some proxies
-// do so by hanging up.
+// secureConn notices a refusal. TLS 1.3 refuses a client only after its handshake.
 type secureConn struct {
 	*tls.Conn
 	choice   *atomic.Bool // of later connections to this address; nil: there is only one pair
-	answered bool
+	doubtful bool         // any failure may be a refusal, because some proxies just hang up
+	answered atomic.Bool
 }
 
 func (c *secureConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	c.answered = c.answered || n > 0
+	if n > 0 {
+		c.answered.Store(true)
+	}
 	return n, c.check(err)
 }
 
-// check draws the next pair after a failure. Taking turns could fall into step with a balancer.
+func (c *secureConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	return n, c.check(err)
+}
+
+// check draws the next pair after a refusal. Taking turns could fall into step with a balancer.
 func (c *secureConn) check(err error) error {
-	if err == nil || c.answered || c.choice == nil {
+	if err == nil || c.answered.Load() || c.choice == nil {
 		return err
 	}
-	c.choice.Store(rand.IntN(2) == 0)
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
+	op, _ := errors.AsType[*net.OpError](err)
+	alert := op != nil && op.Op == "remote error"
+	if alert || c.doubtful {
+		c.choice.Store(rand.IntN(2) == 0)
+	}
+	if alert {
 		return errors.New(err.Error()) // a worker takes the type of an alert for final
 	}
 	return err
