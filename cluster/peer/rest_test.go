@@ -91,6 +91,7 @@ func TestWriteAfterRestTakesOneRoundTrip(t *testing.T) {
 // TestHandoverEndsTheRest: before it hands over, Raft may wait for a request without entries.
 func TestHandoverEndsTheRest(t *testing.T) {
 	withIdleGroup(t, func(t *testing.T, g idleGroup) {
+		<-g.lead.net.heartbeats.due() // the next heartbeats would be counted too
 		time.Sleep(beatEvery / 2)
 		_, before, _ := g.lead.net.Messages()
 		g.lead.transport.Handover()
