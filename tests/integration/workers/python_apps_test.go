@@ -165,8 +165,14 @@ func TestFastAPIExample(t *testing.T) {
 	kit.Equal(t, "the same order again", ask("POST", "/orders", keyed), first)
 
 	_ = a.server.Cmd.Process.Signal(syscall.SIGSTOP)
+	// After the worker has noticed, an order may wait for a new connection, and send nothing.
+	var frozen string
+	web.Until("an order fails", func() bool {
+		frozen = order()
+		return !strings.HasPrefix(frozen, "202")
+	})
+	kit.Equal(t, "an order at a frozen server", frozen, `503 {"may_exist":true}`)
 	awaitReply("/ready", `503 {"reason":"waiting for the server"}`)
-	kit.Equal(t, "an order at a frozen server", order(), `503 {"may_exist":true}`)
 	a.server.Kill()
 	kit.Equal(t, "an order without a server", order(), `503 {"may_exist":false}`)
 	a.server.Restart()
