@@ -49,13 +49,8 @@ class InThread(unittest.TestCase):
             while probe.connect_ex(path) and server.poll() is None:
                 time.sleep(0.01)
 
-    def test_memcached_returns(self) -> None:
-        for away in range(6, 10):
-            for attempts in 0, 2:
-                with self.subTest(away=away, attempts=attempts):
-                    seen = self.outage(away, retry_attempts=attempts, retry_timeout=0)
-                    self.assertEqual(seen[:away], ["failed"] * away)
-                    self.assertEqual(seen[away + 1 :], [1, 1, 1])
+    def test_memcached_returns_with_the_options_of_the_manual(self) -> None:
+        self.assertEqual(self.outage(6, retry_attempts=0, dead_timeout=0), ["failed"] * 6 + [1] * 4)
 
     def test_short_outage_of_memcached_gives_misses(self) -> None:
         self.assertEqual(self.outage(3, retry_timeout=3600)[:3], ["failed", None, None])

@@ -7,8 +7,6 @@ from typing import Any
 
 from django.core.cache import BaseCache, caches
 
-from ._pymemcache import try_again
-
 
 class _Kept(threading.local):
     def __init__(self) -> None:
@@ -32,10 +30,6 @@ def kept_caches() -> Iterator[None]:
             caches[alias] = client
     try:
         yield
-    except Exception as error:
-        for client in clients.values():
-            try_again(client, error)
-        raise
     finally:
         idle.append(clients)
 
