@@ -37,14 +37,13 @@ func (r *renewal) current(first *tls.Config) *tls.Config {
 func (r *renewal) secure(conn net.Conn, first *tls.Config, addr string) *secureConn {
 	c := new(secureConn)
 	config := r.current(first).Clone()
-	renewed := false
 	if renewsPair(config, first) {
 		choice, _ := r.choices.LoadOrStore(addr, new(atomic.Bool))
 		c.choice = choice.(*atomic.Bool)
-		renewed = c.choice.Load()
-		c.doubtful = renewed || time.Now().After(first.Certificates[0].Leaf.NotAfter)
+		c.renewed = c.choice.Load()
+		c.expired = time.Now().After(first.Certificates[0].Leaf.NotAfter)
 	}
-	if !renewed {
+	if !c.renewed {
 		config.Certificates = first.Certificates
 		config.GetClientCertificate = first.GetClientCertificate
 	}
@@ -71,7 +70,8 @@ func renewsPair(now, first *tls.Config) bool {
 type secureConn struct {
 	*tls.Conn
 	choice   *atomic.Bool // of later connections to this address; nil: there is only one pair
-	doubtful bool         // any failure may be a refusal, because some proxies just hang up
+	renewed  bool         // it shows the renewed pair
+	expired  bool         // the pair of the start has expired
 	answered atomic.Bool
 }
 
@@ -88,14 +88,17 @@ func (c *secureConn) Write(p []byte) (int, error) {
 	return n, c.check(err)
 }
 
-// check draws the next pair after a refusal. Taking turns could fall into step with a balancer.
+// check chooses the next pair after a refusal, which some proxies tell only by hanging up. The pair
+// of the start is left by chance, because taking turns could fall into step with a balancer.
 func (c *secureConn) check(err error) error {
 	if err == nil || c.answered.Load() || c.choice == nil {
 		return err
 	}
 	op, _ := errors.AsType[*net.OpError](err)
 	alert := op != nil && op.Op == "remote error"
-	if alert || c.doubtful {
+	if c.renewed {
+		c.choice.Store(false)
+	} else if alert || c.expired {
 		c.choice.Store(rand.IntN(2) == 0)
 	}
 	if alert {

@@ -20,10 +20,8 @@ func TestFailedWriteLeavesTheRenewedPair(t *testing.T) {
 	_ = conn.Close()
 	choice := r.secure(conn, first, "host:1").choice
 	choice.Store(true)
-	for range 100 {
-		if _, err := r.secure(conn, first, "host:1").Write([]byte("PING")); err == nil {
-			t.Fatal("a closed connection took a write")
-		}
+	if _, err := r.secure(conn, first, "host:1").Write([]byte("PING")); err == nil {
+		t.Fatal("a closed connection took a write")
 	}
 	if choice.Load() {
 		t.Error("the renewed pair is still shown")
