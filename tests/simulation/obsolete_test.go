@@ -273,8 +273,11 @@ func TestObsoleteBundlesStayForADamagedPeer(t *testing.T) {
 		b.untilLacks(other)
 		b.add(1)
 		old := one.bundleFiles()
+		// Parallel fetches overshoot the limit, so any room could be enough for this snapshot.
+		room := one.maxBundles.Swap(keptEntries)
 		b.up(one)
 		b.keepsFiles(one, old)
+		one.maxBundles.Store(room)
 		other.fs.SetHook(nil)
 		b.agree()
 	})
