@@ -20,10 +20,11 @@ import (
 
 // tlsWorker is a `streamd work` whose certificates a test replaces.
 type tlsWorker struct {
-	t      *testing.T
-	server *kit.Client
-	dir    string
-	out    suite.Log
+	t       *testing.T
+	server  *kit.Client
+	dir     string
+	out     suite.Log
+	process *suite.Process
 }
 
 func startTLSWorker(t *testing.T, server *kit.Client, addr string, from *kit.Certificates) *tlsWorker {
@@ -39,7 +40,7 @@ func startTLSTool(t *testing.T, server *kit.Client, addr string, from *kit.Certi
 		"--key", filepath.Join(w.dir, "cert.key"))...)
 	cmd.Stdout = &w.out
 	cmd.Stderr = t.Output()
-	suite.Start(t, cmd)
+	w.process = suite.Start(t, cmd)
 	w.runs("first")
 	return w
 }
@@ -83,12 +84,27 @@ func TestWorkWithRenewedCertificate(t *testing.T) {
 			old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
 			port := kit.FreePort(t)
 			c := kit.StartStreamd(t, kit.Binary, old.Flags(port)...).Client()
-			w := startTLSWorker(t, c, "127.0.0.1:"+port, old)
+			var away atomic.Bool
+			var missed atomic.Int64
+			link := startRoutedLink(t, func() string {
+				if away.Load() {
+					missed.Add(1)
+					return "no address"
+				}
+				return "127.0.0.1:" + port
+			}, 0)
+			w := startTLSWorker(t, c, link.addr, old)
 			w.gets(renewed, early...)
 			w.gets(renewed, "ca.crt", "worker.crt", "worker.key")
+			away.Store(true) // a change between the search for the leader and the connection ends a worker
+			kit.Until(t, "the worker searches", func() bool {
+				c.Do("CLIENT", "KILL", "TYPE", "normal")
+				return missed.Load() >= 10
+			})
 			c.Want("+OK", "CONFIG", "SET", "tls-cert-file", renewed.Path("server.crt"),
 				"tls-key-file", renewed.Path("server.key"), "tls-ca-cert-file", renewed.Path("ca.crt"))
-			w.reconnects("renewed")
+			away.Store(false)
+			w.runs("renewed")
 		})
 	}
 }
@@ -189,12 +205,12 @@ func TestWorkRenewsBehindAProxyThatHangsUp(t *testing.T) {
 	w.reconnects("renewed")
 }
 
-func TestWorkReturnsToTheCertificateThatAProxyAdmits(t *testing.T) {
+func TestTailReturnsToTheCertificateThatAProxyAdmits(t *testing.T) {
 	t.Parallel()
 	certs := kit.NewCertificates(t, "worker")
 	p := kit.StartStreamd(t, kit.Binary)
 	proxy := startPickyProxy(t, certs, p.Sock)
-	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
+	w := startTLSTool(t, p.Client(), proxy.addr, certs, "tail", "-f", "s")
 	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
 	for range 10 { // the choice of a pair is random
 		proxy.alerts.Store(true)
@@ -267,23 +283,31 @@ func TestTailBehindProxiesThatAdmitDifferentPairs(t *testing.T) {
 	}
 }
 
-// A renewal can fall between the search for the leader and the connection to it.
-func TestWorkOutlastsARefusedHandshake(t *testing.T) {
+// The search for the leader passes, and the worker's own connection does not. A worker that stayed
+// would take jobs that it cannot settle, or none.
+func TestWorkExitsIfItsOwnConnectionIsRefused(t *testing.T) {
 	t.Parallel()
 	certs := kit.NewCertificates(t, "worker")
 	p := kit.StartStreamd(t, kit.Binary)
-	proxy := startPickyProxy(t, certs, p.Sock)
-	var left atomic.Int64
-	link := startRoutedLink(t, func() string {
-		if n := left.Add(-1); n >= 0 && n%2 == 0 {
-			proxy.alerts.Store(true)
-		}
-		return proxy.addr
-	}, 0)
-	w := startTLSWorker(t, p.Client(), link.addr, certs)
+	refusing := startPickyProxy(t, certs, p.Sock)
+	refusing.admit(kit.NewCertificates(t, "worker"), "worker")
+	refusing.strict.Store(true)
+	admitting := startPickyProxy(t, certs, p.Sock)
+	admitting.strict.Store(true)
+	addr, begin := alternate(t, admitting.addr, refusing.addr)
+	w := startTLSWorker(t, p.Client(), addr, certs)
 	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
-	left.Store(6)
-	w.reconnects("after three alerts")
+	begin()
+	kit.Until(t, "the worker exits", func() bool {
+		w.server.Do("CLIENT", "KILL", "TYPE", "normal")
+		select {
+		case <-w.process.Done:
+			return true
+		case <-time.After(time.Second):
+			return false
+		}
+	})
+	kit.Equal(t, "the exit code", w.process.ProcessState.ExitCode(), 1)
 }
 
 // Only a restart brings the system's new authorities, or new copies of the files.

@@ -101,8 +101,5 @@ func (c *secureConn) check(err error) error {
 	} else if alert || c.expired {
 		c.choice.Store(rand.IntN(2) == 0)
 	}
-	if alert {
-		return errors.New(err.Error()) // a worker takes the type of an alert for final
-	}
 	return err
 }
