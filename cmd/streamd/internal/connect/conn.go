@@ -22,7 +22,8 @@ type Endpoint struct {
 	// Transport replaces the dialer of package net, if it is set.
 	Transport func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	renewal *renewal // nil: the files of TLSConfig cannot be read again
+	renewal   *renewal // nil: the files of TLSConfig cannot be read again
+	keepsPair bool     // it shows the pair that last got an answer, and tries no other
 }
 
 // Conn talks RESP2 to one server. It connects at its first request, and never again by itself, so
@@ -49,6 +50,7 @@ func (e Endpoint) Conn(ctx context.Context, addr string) *Conn {
 
 // Dial returns a connection that is logged in, has answered once, and outlives ctx.
 func (e Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	e.keepsPair = true // a refusal here ends a worker
 	c := e.Conn(ctx, addr)
 	if err := c.Probe(); err != nil || !c.forget() {
 		return nil, cmp.Or(err, context.Cause(ctx))
@@ -129,7 +131,7 @@ func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) 
 	if err != nil || e.TLSConfig == nil {
 		return conn, err
 	}
-	secure := e.renewal.secure(conn, e.TLSConfig, addr)
+	secure := e.secure(conn, addr)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("TLS with %s: %w", addr, secure.check(err))

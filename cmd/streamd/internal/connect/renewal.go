@@ -19,7 +19,13 @@ type renewal struct {
 	// load reads the files. The result also trusts the servers that first trusts.
 	load    func(first *tls.Config) (*tls.Config, error)
 	latest  atomic.Pointer[tls.Config] // load fails while only one file of a pair is replaced
-	choices sync.Map                   // an *atomic.Bool for each address: show the renewed pair
+	choices sync.Map                   // a *pairChoice for each address
+}
+
+// pairChoice says which pair to show to one address. True stands for the renewed one.
+type pairChoice struct {
+	next     atomic.Bool
+	answered atomic.Bool // the pair that last got an answer
 }
 
 // current returns first if r is nil.
@@ -34,13 +40,17 @@ func (r *renewal) current(first *tls.Config) *tls.Config {
 }
 
 // secure begins TLS on a connection.
-func (r *renewal) secure(conn net.Conn, first *tls.Config, addr string) *secureConn {
+func (e Endpoint) secure(conn net.Conn, addr string) *secureConn {
+	r, first := e.renewal, e.TLSConfig
 	c := new(secureConn)
 	config := r.current(first).Clone()
 	if renewsPair(config, first) {
-		choice, _ := r.choices.LoadOrStore(addr, new(atomic.Bool))
-		c.choice = choice.(*atomic.Bool)
-		c.renewed = c.choice.Load()
+		choice, _ := r.choices.LoadOrStore(addr, new(pairChoice))
+		c.choice = choice.(*pairChoice)
+		c.renewed = c.choice.next.Load()
+		if e.keepsPair {
+			c.renewed = c.choice.answered.Load()
+		}
 		c.expired = time.Now().After(first.Certificates[0].Leaf.NotAfter)
 	}
 	if !c.renewed {
@@ -69,16 +79,16 @@ func renewsPair(now, first *tls.Config) bool {
 // secureConn notices a refusal. TLS 1.3 refuses a client only after its handshake.
 type secureConn struct {
 	*tls.Conn
-	choice   *atomic.Bool // of later connections to this address; nil: there is only one pair
-	renewed  bool         // it shows the renewed pair
-	expired  bool         // the pair of the start has expired
+	choice   *pairChoice // of later connections to this address; nil: there is only one pair
+	renewed  bool        // it shows the renewed pair
+	expired  bool        // the pair of the start has expired
 	answered atomic.Bool
 }
 
 func (c *secureConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if n > 0 {
-		c.answered.Store(true)
+	if n > 0 && c.choice != nil && !c.answered.Swap(true) {
+		c.choice.answered.Store(c.renewed)
 	}
 	return n, c.check(err)
 }
@@ -97,9 +107,9 @@ func (c *secureConn) check(err error) error {
 	op, _ := errors.AsType[*net.OpError](err)
 	alert := op != nil && op.Op == "remote error"
 	if c.renewed {
-		c.choice.Store(false)
+		c.choice.next.Store(false)
 	} else if alert || c.expired {
-		c.choice.Store(rand.IntN(2) == 0)
+		c.choice.next.Store(rand.IntN(2) == 0)
 	}
 	return err
 }
