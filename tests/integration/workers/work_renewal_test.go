@@ -84,27 +84,12 @@ func TestWorkWithRenewedCertificate(t *testing.T) {
 			old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
 			port := kit.FreePort(t)
 			c := kit.StartStreamd(t, kit.Binary, old.Flags(port)...).Client()
-			var away atomic.Bool
-			var missed atomic.Int64
-			link := startRoutedLink(t, func() string {
-				if away.Load() {
-					missed.Add(1)
-					return "no address"
-				}
-				return "127.0.0.1:" + port
-			}, 0)
-			w := startTLSWorker(t, c, link.addr, old)
+			w := startTLSWorker(t, c, "127.0.0.1:"+port, old)
 			w.gets(renewed, early...)
 			w.gets(renewed, "ca.crt", "worker.crt", "worker.key")
-			away.Store(true) // a change between the search for the leader and the connection ends a worker
-			kit.Until(t, "the worker searches", func() bool {
-				c.Do("CLIENT", "KILL", "TYPE", "normal")
-				return missed.Load() >= 10
-			})
 			c.Want("+OK", "CONFIG", "SET", "tls-cert-file", renewed.Path("server.crt"),
 				"tls-key-file", renewed.Path("server.key"), "tls-ca-cert-file", renewed.Path("ca.crt"))
-			away.Store(false)
-			w.runs("renewed")
+			w.reconnects("renewed")
 		})
 	}
 }

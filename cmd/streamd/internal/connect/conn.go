@@ -22,8 +22,7 @@ type Endpoint struct {
 	// Transport replaces the dialer of package net, if it is set.
 	Transport func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	renewal   *renewal // nil: the files of TLSConfig cannot be read again
-	keepsPair bool     // it shows the pair that last got an answer, and tries no other
+	renewal *renewal // nil: the files of TLSConfig cannot be read again
 }
 
 // Conn talks RESP2 to one server. It connects at its first request, and never again by itself, so
@@ -50,7 +49,6 @@ func (e Endpoint) Conn(ctx context.Context, addr string) *Conn {
 
 // Dial returns a connection that is logged in, has answered once, and outlives ctx.
 func (e Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	e.keepsPair = true // a refusal here ends a worker
 	c := e.Conn(ctx, addr)
 	if err := c.Probe(); err != nil || !c.forget() {
 		return nil, cmp.Or(err, context.Cause(ctx))
@@ -100,7 +98,27 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	if c.raw != nil || c.failed != nil {
 		return c.failed
 	}
-	raw, err := c.endpoint.dial(c.ctx, c.Addr, min(cmp.Or(timeout, dialTimeout), dialTimeout))
+	configs := c.endpoint.renewal.configs(c.endpoint.TLSConfig)
+	if len(configs) == 1 {
+		return c.openWith(configs[0], timeout, ping)
+	}
+	var refusal error
+	for _, config := range configs {
+		// TLS 1.3 refuses a pair only after the handshake, so an answer is needed.
+		if err := c.openWith(config, timeout, true); !refusesPair(err, config) {
+			return err
+		}
+		refusal = cmp.Or(refusal, c.failed)
+		c.raw = nil
+		c.failed = nil
+	}
+	c.failed = refusal
+	return c.failed
+}
+
+// openWith makes one attempt to connect. A nil config means no TLS.
+func (c *Conn) openWith(config *tls.Config, timeout time.Duration, ping bool) error {
+	raw, err := c.endpoint.dial(c.ctx, c.Addr, config, min(cmp.Or(timeout, dialTimeout), dialTimeout))
 	if err != nil {
 		c.failed = UnreachableError{lostError{err}}
 		return c.failed
@@ -118,7 +136,7 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	return c.failed
 }
 
-func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
+func (e Endpoint) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
 	ctx, done := context.WithTimeout(ctx, timeout)
 	defer done()
 	if addr != e.Addr { // only the user can name a socket
@@ -128,13 +146,16 @@ func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) 
 		e.Transport = new(net.Dialer).DialContext
 	}
 	conn, err := e.Transport(ctx, cmp.Or(e.Network, "tcp"), addr)
-	if err != nil || e.TLSConfig == nil {
+	if err != nil || config == nil {
 		return conn, err
 	}
-	secure := e.secure(conn, addr)
+	config = config.Clone()
+	host, _, _ := net.SplitHostPort(addr) // "" for a socket
+	config.ServerName = cmp.Or(config.ServerName, host)
+	secure := tls.Client(conn, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = conn.Close()
-		return nil, fmt.Errorf("TLS with %s: %w", addr, secure.check(err))
+		return nil, fmt.Errorf("TLS with %s: %w", addr, err)
 	}
 	return secure, nil
 }

@@ -56,7 +56,11 @@ func (e *Endpoint) findLocal(file string) error {
 	case port == 0 && st.TLSPort() != 0:
 		port = st.TLSPort()
 		if e.TLSConfig == nil {
-			e.renewal = &renewal{load: func(first *tls.Config) (*tls.Config, error) { return ownTLS(st, first) }}
+			o := st.TLS()
+			e.renewal = &renewal{
+				files: []string{o.Cert, o.Key, o.ClientCert, o.ClientKey},
+				load:  func(first *tls.Config) (*tls.Config, error) { return ownTLS(st, first) },
+			}
 			e.TLSConfig, err = ownTLS(st, nil)
 		}
 	case port == 0:

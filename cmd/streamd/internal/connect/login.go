@@ -50,8 +50,8 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 	if e.User != "" && e.Password == "" {
 		return e, cli.Usagef("--%suser needs --%[1]spassword, or %s", l.FlagPrefix, l.Variable())
 	}
-	if e.Login.TLS && !slices.ContainsFunc([]string{l.CACert, l.Cert, l.Key}, isPipe) {
-		e.renewal = &renewal{load: e.Login.tlsConfig}
+	if files := []string{l.CACert, l.Cert, l.Key}; e.Login.TLS && !slices.ContainsFunc(files, isPipe) {
+		e.renewal = &renewal{files: files, load: e.Login.tlsConfig}
 	}
 	if e.TLSConfig, err = e.Login.tlsConfig(nil); err == nil && addr == "" {
 		err = e.findLocal(file)

@@ -5,62 +5,63 @@ import (
 	"cmp"
 	"crypto/tls"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"sync"
-	"sync/atomic"
+	"syscall"
 	"time"
 )
 
 // renewal adds the TLS files of now to those of the start, because the files can be replaced before
-// or after a server is ready for them.
+// or after a server is ready for them. It remembers no refusal: the next server may differ.
 type renewal struct {
-	// load reads the files. The result also trusts the servers that first trusts.
-	load    func(first *tls.Config) (*tls.Config, error)
-	latest  atomic.Pointer[tls.Config] // load fails while only one file of a pair is replaced
-	choices sync.Map                   // a *pairChoice for each address
+	files []string // "" stands for none
+	// load parses the files. The result also trusts the servers that first trusts.
+	load func(first *tls.Config) (*tls.Config, error)
+
+	mu     sync.Mutex // guards the fields below
+	latest *tls.Config
+	text   []byte // of the files from which latest was made
 }
 
-// pairChoice says which pair to show to one address. True stands for the renewed one.
-type pairChoice struct {
-	next     atomic.Bool
-	answered atomic.Bool // the pair that last got an answer
-}
-
-// current returns first if r is nil.
-func (r *renewal) current(first *tls.Config) *tls.Config {
+// configs returns what one connection tries in turn, as long as it is refused. The pair of the start
+// comes first. It gets a second try by chance, because a fixed number of tries could fall into step
+// with a balancer whose servers admit different pairs.
+func (r *renewal) configs(first *tls.Config) []*tls.Config {
 	if r == nil {
-		return first
+		return []*tls.Config{first}
 	}
-	if now, err := r.load(first); err == nil {
-		r.latest.Store(now)
+	now := r.current(first)
+	kept := now.Clone()
+	kept.Certificates = first.Certificates
+	kept.GetClientCertificate = first.GetClientCertificate
+	switch {
+	case !renewsPair(now, first):
+		return []*tls.Config{kept}
+	case rand.IntN(2) == 0:
+		return []*tls.Config{kept, kept, now}
 	}
-	return cmp.Or(r.latest.Load(), first)
+	return []*tls.Config{kept, now}
 }
 
-// secure begins TLS on a connection.
-func (e Endpoint) secure(conn net.Conn, addr string) *secureConn {
-	r, first := e.renewal, e.TLSConfig
-	c := new(secureConn)
-	config := r.current(first).Clone()
-	if renewsPair(config, first) {
-		choice, _ := r.choices.LoadOrStore(addr, new(pairChoice))
-		c.choice = choice.(*pairChoice)
-		c.renewed = c.choice.next.Load()
-		if e.keepsPair {
-			c.renewed = c.choice.answered.Load()
+func (r *renewal) current(first *tls.Config) *tls.Config {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var text []byte
+	for _, file := range r.files {
+		part, _ := os.ReadFile(file) // load fails too
+		text = append(text, part...)
+	}
+	if !bytes.Equal(text, r.text) {
+		if now, err := r.load(first); err == nil { // it fails while only one file of a pair is replaced
+			r.latest = now
+			r.text = text
 		}
-		c.expired = time.Now().After(first.Certificates[0].Leaf.NotAfter)
 	}
-	if !c.renewed {
-		config.Certificates = first.Certificates
-		config.GetClientCertificate = first.GetClientCertificate
-	}
-	host, _, _ := net.SplitHostPort(addr) // "" for a socket
-	config.ServerName = cmp.Or(config.ServerName, host)
-	c.Conn = tls.Client(conn, config)
-	return c
+	return cmp.Or(r.latest, first)
 }
 
 // renewsPair reports whether now has another certificate with the same name. Another name could log
@@ -76,40 +77,13 @@ func renewsPair(now, first *tls.Config) bool {
 	return a.Leaf.Subject.CommonName == b.Leaf.Subject.CommonName
 }
 
-// secureConn notices a refusal. TLS 1.3 refuses a client only after its handshake.
-type secureConn struct {
-	*tls.Conn
-	choice   *pairChoice // of later connections to this address; nil: there is only one pair
-	renewed  bool        // it shows the renewed pair
-	expired  bool        // the pair of the start has expired
-	answered atomic.Bool
-}
-
-func (c *secureConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if n > 0 && c.choice != nil && !c.answered.Swap(true) {
-		c.choice.answered.Store(c.renewed)
+// refusesPair reports whether err is a refusal of config's pair. Some proxies refuse by hanging up.
+// That looks like an outage, so it counts only for an expired pair.
+func refusesPair(err error, config *tls.Config) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" { // an alert
+		return true
 	}
-	return n, c.check(err)
-}
-
-func (c *secureConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
-	return n, c.check(err)
-}
-
-// check chooses the next pair after a refusal, which some proxies tell only by hanging up. The pair
-// of the start is left by chance, because taking turns could fall into step with a balancer.
-func (c *secureConn) check(err error) error {
-	if err == nil || c.answered.Load() || c.choice == nil {
-		return err
-	}
-	op, _ := errors.AsType[*net.OpError](err)
-	alert := op != nil && op.Op == "remote error"
-	if c.renewed {
-		c.choice.next.Store(false)
-	} else if alert || c.expired {
-		c.choice.next.Store(rand.IntN(2) == 0)
-	}
-	return err
+	hangUps := []error{errHungUp, io.EOF, syscall.ECONNRESET, syscall.EPIPE}
+	hungUp := slices.ContainsFunc(hangUps, func(e error) bool { return errors.Is(err, e) })
+	return hungUp && time.Now().After(config.Certificates[0].Leaf.NotAfter)
 }

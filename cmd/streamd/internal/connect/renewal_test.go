@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -14,35 +15,21 @@ import (
 	"github.com/streamd/streamd/cluster/peer"
 )
 
-// A server's reset can overtake its alert, so a client that is slow to write never reads the alert.
-func TestFailedWriteLeavesTheRenewedPair(t *testing.T) {
-	withPair := func(der byte) *tls.Config {
-		leaf := &x509.Certificate{Raw: []byte{der}, NotAfter: time.Now().Add(time.Hour)}
-		return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{leaf.Raw}, Leaf: leaf}}}
-	}
-	e := Endpoint{TLSConfig: withPair(1)}
-	e.renewal = &renewal{load: func(*tls.Config) (*tls.Config, error) { return withPair(2), nil }}
-	conn, _ := net.Pipe()
-	_ = conn.Close()
-	choice := e.secure(conn, "host:1").choice
-	choice.next.Store(true)
-	if _, err := e.secure(conn, "host:1").Write([]byte("PING")); err == nil {
-		t.Fatal("a closed connection took a write")
-	}
-	if choice.next.Load() {
-		t.Error("the renewed pair is still shown")
-	}
-}
-
-// newPair returns a certificate with the name worker, from an authority of its own.
-func newPair(t *testing.T) tls.Certificate {
-	dir := t.TempDir()
-	authority, err := peer.NewAuthority("test", time.Now())
+// savePair writes worker.crt and worker.key, from an authority of their own.
+func savePair(t *testing.T, dir string, issued time.Time) tls.Certificate {
+	t.Helper()
+	fresh := t.TempDir()
+	authority, err := peer.NewAuthority("test", issued)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := authority.SaveClient(dir, "worker", time.Now()); err != nil {
+	if err := authority.SaveClient(fresh, "worker", issued); err != nil {
 		t.Fatal(err)
+	}
+	for _, file := range []string{"worker.crt", "worker.key"} {
+		if err := os.Rename(filepath.Join(fresh, file), filepath.Join(dir, file)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "worker.crt"), filepath.Join(dir, "worker.key"))
 	if err != nil {
@@ -51,67 +38,131 @@ func newPair(t *testing.T) tls.Certificate {
 	return pair
 }
 
-// servePong answers the first request of each client whose certificate admits accepts.
-func servePong(t *testing.T, admits func(*x509.Certificate) bool) (addr string) {
+// A verdict says how a server treats a certificate.
+type verdict int
+
+const (
+	alerts verdict = iota
+	hangsUp
+	answers
+)
+
+// renewedTool is a tool whose pair was replaced after its start, with a server that answers PONG.
+type renewedTool struct {
+	Endpoint
+	onFirst, onRenewed atomic.Int64 // verdicts
+	renewedShown       atomic.Int64
+	first              *x509.Certificate
+}
+
+func newRenewedTool(t *testing.T, firstIssued time.Time) *renewedTool {
+	dir := t.TempDir()
+	tool := &renewedTool{first: savePair(t, dir, firstIssued).Leaf}
 	listener, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
-		Certificates: []tls.Certificate{newPair(t)},
+		Certificates: []tls.Certificate{savePair(t, t.TempDir(), time.Now())},
 		ClientAuth:   tls.RequireAnyClientCert,
-		MaxVersion:   tls.VersionTLS12, // the client then always reads the alert
+		MaxVersion:   tls.VersionTLS12, // no reset then overtakes an alert
 		VerifyConnection: func(state tls.ConnectionState) error {
-			if admits(state.PeerCertificates[0]) {
-				return nil
+			if !state.PeerCertificates[0].Equal(tool.first) {
+				tool.renewedShown.Add(1)
 			}
-			return errors.New("not admitted")
+			if tool.judge(state) == alerts {
+				return errors.New("not admitted")
+			}
+			return nil
 		},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = listener.Close() })
-	go func() {
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			if _, err := conn.Read(make([]byte, 64)); err == nil {
-				_, _ = conn.Write([]byte("+PONG\r\n"))
-			}
-			_ = conn.Close()
-		}
-	}()
-	return listener.Addr().String()
+	go tool.serve(listener)
+	login := Login{TLS: true, Insecure: true, Cert: filepath.Join(dir, "worker.crt"), Key: filepath.Join(dir, "worker.key")}
+	if tool.Endpoint, err = login.Endpoint(listener.Addr().String(), ""); err != nil {
+		t.Fatal(err)
+	}
+	savePair(t, dir, time.Now())
+	return tool
 }
 
-// A refusal of Dial ends a worker, so only the search for the leader may try another pair.
-func TestDialShowsThePairThatWasAnswered(t *testing.T) {
-	old, renewed := newPair(t), newPair(t)
-	withPair := func(pair tls.Certificate) *tls.Config {
-		return &tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true}
+func (r *renewedTool) judge(state tls.ConnectionState) verdict {
+	if state.PeerCertificates[0].Equal(r.first) {
+		return verdict(r.onFirst.Load())
 	}
-	e := Endpoint{TLSConfig: withPair(old)}
-	e.renewal = &renewal{load: func(*tls.Config) (*tls.Config, error) { return withPair(renewed), nil }}
-	var admitted atomic.Pointer[x509.Certificate]
-	addr := servePong(t, func(shown *x509.Certificate) bool { return shown.Equal(admitted.Load()) })
-	search := func() error {
-		c := e.Conn(context.Background(), addr)
-		defer c.Close()
-		return c.Probe()
-	}
-	for _, pair := range []tls.Certificate{old, renewed, old} {
-		for range 20 { // the choice of a pair is random
-			admitted.Store(pair.Leaf)
-			for tries := 0; search() != nil; tries++ {
-				if tries == 100 {
-					t.Fatal("no search shows the admitted pair")
-				}
-			}
-			admitted.Store(nil)
-			if search() == nil {
-				t.Fatal("the server has not refused")
-			}
-			admitted.Store(pair.Leaf)
-			conn, err := e.Dial(context.Background(), addr)
-			if err != nil {
-				t.Fatal(err)
-			}
-			_ = conn.Close()
+	return verdict(r.onRenewed.Load())
+}
+
+func (r *renewedTool) serve(listener net.Listener) {
+	for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+		_, err := conn.Read(make([]byte, 64))
+		if err == nil && r.judge(conn.(*tls.Conn).ConnectionState()) == answers {
+			_, _ = conn.Write([]byte("+PONG\r\n"))
 		}
+		_ = conn.Close()
+	}
+}
+
+// connect makes a connection that no search for a leader has prepared.
+func (r *renewedTool) connect(onFirst, onRenewed verdict) error {
+	r.onFirst.Store(int64(onFirst))
+	r.onRenewed.Store(int64(onRenewed))
+	c := r.Conn(context.Background(), r.Addr)
+	defer c.Close()
+	return c.Connect()
+}
+
+func TestEachConnectionChoosesItsPair(t *testing.T) {
+	valid := newRenewedTool(t, time.Now())
+	expired := newRenewedTool(t, time.Now().AddDate(-30, 0, 0))
+	cases := []struct {
+		name               string
+		tool               *renewedTool
+		onFirst, onRenewed verdict
+		want               verdict
+		showsRenewed       bool
+	}{
+		{"only the renewed pair is admitted", valid, alerts, answers, answers, true},
+		{"both are admitted", valid, answers, answers, answers, false},
+		{"neither is admitted", valid, alerts, alerts, alerts, true},
+		{"the renewed pair is early", valid, answers, alerts, answers, false},
+		{"an outage", valid, hangsUp, alerts, hangsUp, false},
+		{"an outage after the refusal", valid, alerts, hangsUp, hangsUp, true},
+		{"a proxy hangs up on an expired pair", expired, hangsUp, answers, answers, true},
+		{"a proxy admits an expired pair", expired, answers, alerts, answers, false},
+		{"an outage after the expiry", expired, alerts, hangsUp, hangsUp, true},
+		{"an outage while an early pair lies ready", expired, hangsUp, alerts, hangsUp, true},
+	}
+	for range 10 { // the number of tries is random
+		for _, c := range cases {
+			err := c.tool.connect(c.onFirst, c.onRenewed)
+			got := answers
+			if op, _ := errors.AsType[*net.OpError](err); op != nil && op.Op == "remote error" {
+				got = alerts
+			} else if err != nil {
+				got = hangsUp
+			}
+			if shown := c.tool.renewedShown.Swap(0) > 0; got != c.want || shown != c.showsRenewed {
+				t.Fatalf("%s: the error is %v, and the renewed pair was shown: %t", c.name, err, shown)
+			}
+		}
+	}
+}
+
+// A system's bundle of authorities takes milliseconds to parse, and a tool retries all through an outage.
+func TestUnchangedFilesAreParsedOnce(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	loads := 0
+	load := tool.renewal.load
+	tool.renewal.load = func(first *tls.Config) (*tls.Config, error) {
+		loads++
+		return load(first)
+	}
+	for range 5 {
+		if err := tool.connect(alerts, answers); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if loads != 1 {
+		t.Errorf("the files were parsed %d times", loads)
 	}
 }
