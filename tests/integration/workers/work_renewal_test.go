@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -69,6 +70,15 @@ func (w *tlsWorker) runs(job string) {
 func (w *tlsWorker) reconnects(job string) {
 	w.server.Do("CLIENT", "KILL", "TYPE", "normal")
 	w.runs(job)
+}
+
+func (w *tlsWorker) exitsWithin(d time.Duration) bool {
+	select {
+	case <-w.process.Done:
+		return true
+	case <-time.After(d):
+		return false
+	}
 }
 
 // The authority changes, and the worker gets some files before the server does.
@@ -268,31 +278,77 @@ func TestTailBehindProxiesThatAdmitDifferentPairs(t *testing.T) {
 	}
 }
 
-// The search for the leader passes, and the worker's own connection does not. A worker that stayed
-// would take jobs that it cannot settle, or none.
+// The search for the leader passes, and the worker's own connection does not. A restart may help.
 func TestWorkExitsIfItsOwnConnectionIsRefused(t *testing.T) {
 	t.Parallel()
-	certs := kit.NewCertificates(t, "worker")
+	certs := kit.NewCertificates(t, "worker", "next")
 	p := kit.StartStreamd(t, kit.Binary)
 	refusing := startPickyProxy(t, certs, p.Sock)
-	refusing.admit(kit.NewCertificates(t, "worker"), "worker")
+	refusing.admit(certs, "next")
 	refusing.strict.Store(true)
-	admitting := startPickyProxy(t, certs, p.Sock)
-	admitting.strict.Store(true)
-	addr, begin := alternate(t, admitting.addr, refusing.addr)
+	addr, begin := alternate(t, startPickyProxy(t, certs, p.Sock).addr, refusing.addr)
 	w := startTLSWorker(t, p.Client(), addr, certs)
-	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
+	w.gets(certs, "next.crt", "next.key")
 	begin()
 	kit.Until(t, "the worker exits", func() bool {
 		w.server.Do("CLIENT", "KILL", "TYPE", "normal")
-		select {
-		case <-w.process.Done:
-			return true
-		case <-time.After(time.Second):
-			return false
-		}
+		return w.exitsWithin(time.Second)
 	})
 	kit.Equal(t, "the exit code", w.process.ProcessState.ExitCode(), 1)
+}
+
+// One proxy of four takes the new files, and none the old ones. After each search for the leader, the
+// balancer turns to those that refuse.
+func TestWorkOutlastsRefusalsOfItsNewFiles(t *testing.T) {
+	t.Parallel()
+	for _, part := range []string{"pair", "authority"} {
+		t.Run(part, func(t *testing.T) {
+			t.Parallel()
+			old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
+			p := kit.StartStreamd(t, kit.Binary)
+			healthy := startPickyProxy(t, old, p.Sock)
+			shows, admits, files := old, renewed, []string{"worker.crt", "worker.key"}
+			if part == "authority" {
+				shows, admits, files = renewed, old, []string{"ca.crt"}
+			}
+			changed := startPickyProxy(t, shows, p.Sock)
+			changed.admit(admits, "worker")
+			changed.strict.Store(true)
+			refusing := startPickyProxy(t, old, p.Sock)
+			refusing.admit(kit.NewCertificates(t, "worker"), "worker")
+			refusing.strict.Store(true)
+			var mixed atomic.Bool
+			turn := 0
+			link := startRoutedLink(t, func() string {
+				if !mixed.Load() {
+					return healthy.addr
+				}
+				turn++
+				if turn%4 == 0 {
+					return changed.addr
+				}
+				return refusing.addr
+			}, 0)
+			w := startTLSWorker(t, p.Client(), link.addr, old)
+			w.gets(renewed, files...)
+			mixed.Store(true)
+			w.reconnects("mixed")
+			kit.Until(t, "the jobs are settled", func() bool {
+				return string(w.server.Do("XPENDING", "s", "g").Elems[0].Text) == "0"
+			})
+		})
+	}
+}
+
+// A pipe stands for a network file system that hangs.
+func TestWorkOutlastsFilesThatHang(t *testing.T) {
+	t.Parallel()
+	certs := kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	w := startTLSWorker(t, p.Client(), startPickyProxy(t, certs, p.Sock).addr, certs)
+	key := filepath.Join(w.dir, "cert.key")
+	kit.Equal(t, "a pipe for the key", errors.Join(os.Remove(key), syscall.Mkfifo(key, 0o600)), nil)
+	w.reconnects("without files")
 }
 
 // Only a restart brings the system's new authorities, or new copies of the files.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -50,8 +51,14 @@ func (e Endpoint) Conn(ctx context.Context, addr string) *Conn {
 // Dial returns a connection that is logged in, has answered once, and outlives ctx.
 func (e Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c := e.Conn(ctx, addr)
-	if err := c.Probe(); err != nil || !c.forget() {
-		return nil, cmp.Or(err, context.Cause(ctx))
+	for tries := 1; e.renewal.mayPass(c.Probe(), e.TLSConfig); tries++ {
+		if tries == dialTries {
+			return nil, errors.New(c.failed.Error()) // a worker takes the type of a refusal for final
+		}
+		c = c.To(addr)
+	}
+	if c.failed != nil || !c.forget() {
+		return nil, cmp.Or(c.failed, context.Cause(ctx))
 	}
 	return c.raw, nil
 }
@@ -99,21 +106,16 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 		return c.failed
 	}
 	configs := c.endpoint.renewal.configs(c.endpoint.TLSConfig)
-	if len(configs) == 1 {
-		return c.openWith(configs[0], timeout, ping)
-	}
-	var refusal error
-	for _, config := range configs {
+	last := len(configs) - 1
+	for _, config := range configs[:last] {
 		// TLS 1.3 refuses a pair only after the handshake, so an answer is needed.
 		if err := c.openWith(config, timeout, true); !refusesPair(err, config) {
 			return err
 		}
-		refusal = cmp.Or(refusal, c.failed)
 		c.raw = nil
 		c.failed = nil
 	}
-	c.failed = refusal
-	return c.failed
+	return c.openWith(configs[last], timeout, ping || last > 0)
 }
 
 // openWith makes one attempt to connect. A nil config means no TLS.

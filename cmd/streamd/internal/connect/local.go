@@ -57,10 +57,8 @@ func (e *Endpoint) findLocal(file string) error {
 		port = st.TLSPort()
 		if e.TLSConfig == nil {
 			o := st.TLS()
-			e.renewal = &renewal{
-				files: []string{o.Cert, o.Key, o.ClientCert, o.ClientKey},
-				load:  func(first *tls.Config) (*tls.Config, error) { return ownTLS(st, first) },
-			}
+			load := func(first *tls.Config) (*tls.Config, error) { return ownTLS(st, first) }
+			e.renewal = newRenewal(load, o.Cert, o.Key, o.ClientCert, o.ClientKey)
 			e.TLSConfig, err = ownTLS(st, nil)
 		}
 	case port == 0:

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"os"
-	"slices"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/cli"
 	"github.com/streamd/streamd/internal/textfile"
@@ -50,8 +49,8 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 	if e.User != "" && e.Password == "" {
 		return e, cli.Usagef("--%suser needs --%[1]spassword, or %s", l.FlagPrefix, l.Variable())
 	}
-	if files := []string{l.CACert, l.Cert, l.Key}; e.Login.TLS && !slices.ContainsFunc(files, isPipe) {
-		e.renewal = &renewal{files: files, load: e.Login.tlsConfig}
+	if e.Login.TLS {
+		e.renewal = newRenewal(e.Login.tlsConfig, l.CACert, l.Cert, l.Key)
 	}
 	if e.TLSConfig, err = e.Login.tlsConfig(nil); err == nil && addr == "" {
 		err = e.findLocal(file)
@@ -60,12 +59,6 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 		return e, cli.Usage(err)
 	}
 	return e, nil
-}
-
-// isPipe reports whether a second read of the file could wait, or get other data.
-func isPipe(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && !info.Mode().IsRegular()
 }
 
 // tlsConfig returns nil if no flag asks for TLS. It keeps the authorities of an earlier result, which

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -130,13 +131,13 @@ func TestEachConnectionChoosesItsPair(t *testing.T) {
 		{"a proxy hangs up on an expired pair", expired, hangsUp, answers, answers, true},
 		{"a proxy admits an expired pair", expired, answers, alerts, answers, false},
 		{"an outage after the expiry", expired, alerts, hangsUp, hangsUp, true},
-		{"an outage while an early pair lies ready", expired, hangsUp, alerts, hangsUp, true},
+		{"the error is about the renewed pair", expired, hangsUp, alerts, alerts, true},
 	}
 	for range 10 { // the number of tries is random
 		for _, c := range cases {
 			err := c.tool.connect(c.onFirst, c.onRenewed)
 			got := answers
-			if op, _ := errors.AsType[*net.OpError](err); op != nil && op.Op == "remote error" {
+			if isAlert(err) {
 				got = alerts
 			} else if err != nil {
 				got = hangsUp
@@ -145,6 +146,15 @@ func TestEachConnectionChoosesItsPair(t *testing.T) {
 				t.Fatalf("%s: the error is %v, and the renewed pair was shown: %t", c.name, err, shown)
 			}
 		}
+	}
+}
+
+// A worker searches for the leader again after any error but a TLS refusal.
+func TestDialHidesRefusalsDuringARenewal(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	_, err := tool.Dial(context.Background(), tool.Addr)
+	if err == nil || isAlert(err) || !strings.Contains(err.Error(), "bad certificate") {
+		t.Errorf("the error is %#v", err)
 	}
 }
 
