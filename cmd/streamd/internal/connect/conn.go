@@ -51,7 +51,7 @@ func (e Endpoint) Conn(ctx context.Context, addr string) *Conn {
 // Dial returns a connection that is logged in, has answered once, and outlives ctx.
 func (e Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c := e.Conn(ctx, addr)
-	for tries := 1; e.renewal.mayPass(c.Probe(), e.TLSConfig); tries++ {
+	for tries := 1; e.renewal.mayPass(c.Probe()); tries++ {
 		if tries == dialTries {
 			return nil, errors.New(c.failed.Error()) // a worker takes the type of a refusal for final
 		}

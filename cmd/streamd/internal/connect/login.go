@@ -99,12 +99,13 @@ func (l Login) tlsConfig(earlier *tls.Config) (*tls.Config, error) {
 	return c, nil
 }
 
+const maxPEMBytes = 4 << 20
+
 // ReadPEM returns the contents of the files that are given.
 func (l Login) ReadPEM() (authority, cert, key []byte, err error) {
-	const maxBytes = 4 << 20
 	read := func(file string) (text []byte) {
 		if file != "" && err == nil {
-			text, err = textfile.ReadPEM(file, maxBytes)
+			text, err = textfile.ReadPEM(file, maxPEMBytes)
 		}
 		return text
 	}

@@ -3,6 +3,7 @@ package connect
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -11,14 +12,17 @@ import (
 	"net"
 	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/streamd/streamd/internal/textfile"
 )
 
 const (
-	filesTimeout = time.Second // the longest wait for TLS files, whose file system may hang
-	dialTries    = 16          // more than a balancer usually has servers
+	filesTimeout = 100 * time.Millisecond // well below the shortest timeout of a heartbeat
+	dialTries    = 16                     // more than a balancer usually has servers
 )
 
 // renewal adds the TLS files of now to those of the start, because the files can be replaced before
@@ -26,11 +30,13 @@ const (
 type renewal struct {
 	files []string // "" stands for none
 	// load parses the files. The result also trusts the servers that first trusts.
-	load   func(first *tls.Config) (*tls.Config, error)
-	latest atomic.Pointer[tls.Config] // nil: the files have not changed
+	load    func(first *tls.Config) (*tls.Config, error)
+	timeout time.Duration              // of the wait for one read
+	latest  atomic.Pointer[tls.Config] // nil: the files of the start apply
 
-	reading chan struct{} // a lock that guards text
-	text    []byte        // of the files that were parsed last
+	mu      sync.Mutex
+	reading <-chan struct{} // closed when the read in progress is done or late; nil without one
+	text    string          // of the files that were parsed last; it belongs to that read
 }
 
 // newRenewal must be called before the files are first parsed. It returns nil if one is a pipe,
@@ -41,14 +47,14 @@ func newRenewal(load func(first *tls.Config) (*tls.Config, error), files ...stri
 			return nil
 		}
 	}
-	r := &renewal{files: files, load: load, reading: make(chan struct{}, 1)}
+	r := &renewal{files: files, load: load, timeout: filesTimeout}
 	r.text = r.read()
 	return r
 }
 
-// configs returns what one connection tries in turn, as long as it is refused. The pair of the start
-// comes first. It gets a second try by chance, because a fixed number of tries could fall into step
-// with a balancer whose servers admit different pairs.
+// configs returns what one connection tries in turn, as long as it is refused. The pair of the
+// start comes first. It gets a second try by chance, because a fixed number of tries could fall
+// into step with a balancer whose servers admit different pairs.
 func (r *renewal) configs(first *tls.Config) []*tls.Config {
 	if r == nil {
 		return []*tls.Config{first}
@@ -67,47 +73,56 @@ func (r *renewal) configs(first *tls.Config) []*tls.Config {
 	return []*tls.Config{kept, now}
 }
 
+// reload reads the files, or joins the read in progress. It does not wait for one that is late.
 func (r *renewal) reload(first *tls.Config) {
-	timeout := time.After(filesTimeout)
-	select {
-	case r.reading <- struct{}{}:
-	case <-timeout:
-		return
+	r.mu.Lock()
+	if r.reading == nil {
+		ctx, done := context.WithTimeout(context.Background(), r.timeout)
+		r.reading = ctx.Done()
+		go func() {
+			defer done()
+			r.update(first)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.reading = nil
+		}()
 	}
-	done := make(chan struct{})
-	go func() {
-		if text := r.read(); !bytes.Equal(text, r.text) {
-			if now, err := r.load(first); err == nil { // it fails while only one file of a pair is replaced
-				r.latest.Store(now)
-				r.text = text
-			}
-		}
-		<-r.reading
-		close(done)
-	}()
-	select {
-	case <-done:
-	case <-timeout:
-	}
+	reading := r.reading
+	r.mu.Unlock()
+	<-reading
 }
 
-func (r *renewal) read() (text []byte) {
+// update sets latest. It leaves out all files if the certificate has another name, which could log
+// in a user who lacks permissions.
+func (r *renewal) update(first *tls.Config) {
+	text := r.read()
+	if text == r.text {
+		return
+	}
+	now, err := r.load(first)
+	if err != nil { // as while only one file of a pair is replaced
+		return
+	}
+	if leaf(now).Subject.CommonName != leaf(first).Subject.CommonName {
+		now = nil
+	}
+	r.latest.Store(now)
+	r.text = text
+}
+
+func (r *renewal) read() (text string) {
 	for _, file := range r.files {
-		part, _ := os.ReadFile(file) // load fails too
-		text = append(text, part...)
+		part, _ := textfile.Read(file, maxPEMBytes) // load fails too
+		text += part
 	}
 	return text
 }
 
 // mayPass reports whether err is a refusal during a renewal, when the servers behind one address can
-// differ. It does not count a change of the name, which needs a restart.
-func (r *renewal) mayPass(err error, first *tls.Config) bool {
-	if r == nil {
-		return false
-	}
+// differ.
+func (r *renewal) mayPass(err error) bool {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	now := r.latest.Load()
-	return now != nil && sameName(now, first) && (untrusted || isAlert(err) || isHangUp(err))
+	return r != nil && r.latest.Load() != nil && (untrusted || isAlert(err) || isHangUp(err))
 }
 
 // leaf returns the certificate that config shows. It is empty if there is none.
@@ -118,12 +133,8 @@ func leaf(config *tls.Config) *x509.Certificate {
 	return config.Certificates[0].Leaf
 }
 
-func sameName(a, b *tls.Config) bool { return leaf(a).Subject.CommonName == leaf(b).Subject.CommonName }
-
-// renewsPair reports whether now has another certificate with the same name. Another name could log
-// in a user who lacks permissions, and that ends a worker.
 func renewsPair(now, first *tls.Config) bool {
-	return leaf(first).Raw != nil && sameName(now, first) &&
+	return leaf(first).Raw != nil &&
 		!slices.EqualFunc(now.Certificates[0].Certificate, first.Certificates[0].Certificate, bytes.Equal)
 }
 

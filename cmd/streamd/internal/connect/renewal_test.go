@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"net"
 	"os"
@@ -82,6 +83,7 @@ func newRenewedTool(t *testing.T, firstIssued time.Time) *renewedTool {
 	if tool.Endpoint, err = login.Endpoint(listener.Addr().String(), ""); err != nil {
 		t.Fatal(err)
 	}
+	tool.renewal.timeout = time.Hour
 	savePair(t, dir, time.Now())
 	return tool
 }
@@ -174,5 +176,57 @@ func TestUnchangedFilesAreParsedOnce(t *testing.T) {
 	}
 	if loads != 1 {
 		t.Errorf("the files were parsed %d times", loads)
+	}
+}
+
+// A worker needs several connections in a row to send a heartbeat, so their waits must not add up.
+func TestConnectionsShareOneWaitForFilesThatHang(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	tool.renewal.load = func(*tls.Config) (*tls.Config, error) {
+		<-t.Context().Done()
+		return nil, t.Context().Err()
+	}
+	for _, timeout := range []time.Duration{time.Millisecond, time.Hour} {
+		tool.renewal.timeout = timeout
+		done := make(chan error, 1)
+		go func() { done <- tool.connect(answers, alerts) }()
+		select {
+		case err := <-done:
+			if err != nil {
+				t.Fatal(err)
+			}
+		case <-time.After(time.Minute):
+			t.Fatal("a connection waits for a read that is already late")
+		}
+	}
+}
+
+// New authorities without the new pair would turn a wait for a trusted server into a refusal.
+func TestFilesWithAnotherNameAreNotUsed(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	if err := tool.connect(alerts, answers); err != nil {
+		t.Fatal(err)
+	}
+	tool.renewal.load = func(*tls.Config) (*tls.Config, error) {
+		other := &x509.Certificate{Subject: pkix.Name{CommonName: "other"}}
+		return &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{{Leaf: other}}}, nil
+	}
+	savePair(t, filepath.Dir(tool.Login.Cert), time.Now())
+	configs := tool.renewal.configs(tool.TLSConfig)
+	if len(configs) != 1 || configs[0].RootCAs != tool.TLSConfig.RootCAs {
+		t.Errorf("%d configurations, the first with the authorities %v", len(configs), configs[0].RootCAs)
+	}
+	if _, err := tool.Dial(context.Background(), tool.Addr); !isAlert(err) {
+		t.Errorf("the error is %#v, which ends no worker", err)
+	}
+}
+
+func TestOversizedFilesAreNotKept(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "ca.crt")
+	if err := os.WriteFile(file, []byte(strings.Repeat("x", 5<<20)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if size := len(newRenewal(nil, file).text); size > 4<<20 {
+		t.Errorf("%d bytes are kept", size)
 	}
 }
