@@ -221,6 +221,8 @@ func TestWorkKeepsItsCertificateThroughOutages(t *testing.T) {
 	link := startRoutedLink(t, func() string { return proxy.addr }, 0)
 	w := startTLSWorker(t, p.Client(), link.addr, certs)
 	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
+	proxy.alerts.Store(true)
+	w.reconnects("after it has read the files")
 	var cuts atomic.Bool
 	link.breaks.Store(new(func(bytes []byte) bool {
 		const handshake = 22 // the type of a TLS record
@@ -341,13 +343,15 @@ func TestWorkOutlastsRefusalsOfItsNewFiles(t *testing.T) {
 }
 
 // A pipe stands for a network file system that hangs.
-func TestWorkOutlastsFilesThatHang(t *testing.T) {
+func TestTailOutlastsFilesThatHang(t *testing.T) {
 	t.Parallel()
 	certs := kit.NewCertificates(t, "worker")
 	p := kit.StartStreamd(t, kit.Binary)
-	w := startTLSWorker(t, p.Client(), startPickyProxy(t, certs, p.Sock).addr, certs)
+	proxy := startPickyProxy(t, certs, p.Sock)
+	w := startTLSTool(t, p.Client(), proxy.addr, certs, "tail", "-f", "s")
 	key := filepath.Join(w.dir, "cert.key")
 	kit.Equal(t, "a pipe for the key", errors.Join(os.Remove(key), syscall.Mkfifo(key, 0o600)), nil)
+	proxy.alerts.Store(true)
 	w.reconnects("without files")
 }
 

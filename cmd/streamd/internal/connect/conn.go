@@ -105,21 +105,34 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	if c.raw != nil || c.failed != nil {
 		return c.failed
 	}
-	configs := c.endpoint.renewal.configs(c.endpoint.TLSConfig)
+	first, r := c.endpoint.TLSConfig, c.endpoint.renewal
+	known := r.current()
+	err := c.openWithEach(choices(first, known), timeout, ping)
+	if r != nil && (isUntrusted(err) || refusesPair(err, first)) {
+		r.reload(first)
+		if now := r.current(); now != known {
+			return c.openWithEach(choices(first, now), timeout, ping)
+		}
+	}
+	return err
+}
+
+// openWithEach tries configs in turn, as long as the server refuses their pairs.
+func (c *Conn) openWithEach(configs []*tls.Config, timeout time.Duration, ping bool) error {
 	last := len(configs) - 1
 	for _, config := range configs[:last] {
 		// TLS 1.3 refuses a pair only after the handshake, so an answer is needed.
 		if err := c.openWith(config, timeout, true); !refusesPair(err, config) {
 			return err
 		}
-		c.raw = nil
-		c.failed = nil
 	}
 	return c.openWith(configs[last], timeout, ping || last > 0)
 }
 
 // openWith makes one attempt to connect. A nil config means no TLS.
 func (c *Conn) openWith(config *tls.Config, timeout time.Duration, ping bool) error {
+	c.raw = nil
+	c.failed = nil
 	raw, err := c.endpoint.dial(c.ctx, c.Addr, config, min(cmp.Or(timeout, dialTimeout), dialTimeout))
 	if err != nil {
 		c.failed = UnreachableError{lostError{err}}

@@ -84,6 +84,8 @@ func reachable(bind []string) string {
 	}
 }
 
+var errOtherCertificate = errors.New("the server's certificate differs from the one in tls-cert-file")
+
 // ownTLS returns the TLS configuration for connecting to a server whose certificate is in the
 // settings. The server must present exactly that certificate, or that of an earlier result, which
 // may be nil. The names in it are not checked.
@@ -100,7 +102,7 @@ func ownTLS(st *settings.Settings, earlier *tls.Config) (*tls.Config, error) {
 		if earlier != nil {
 			return earlier.VerifyConnection(state)
 		}
-		return errors.New("the server's certificate differs from the one in tls-cert-file")
+		return errOtherCertificate
 	}
 	return config, nil
 }

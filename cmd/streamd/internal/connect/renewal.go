@@ -2,7 +2,6 @@ package connect
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -21,12 +20,13 @@ import (
 )
 
 const (
-	filesTimeout = 100 * time.Millisecond // well below the shortest timeout of a heartbeat
+	filesTimeout = 250 * time.Millisecond // below the shortest timeout of a heartbeat
 	dialTries    = 16                     // more than a balancer usually has servers
 )
 
 // renewal adds the TLS files of now to those of the start, because the files can be replaced before
-// or after a server is ready for them. It remembers no refusal: the next server may differ.
+// or after a server is ready for them. Only a refusal reads them, so that a slow file system delays
+// no other connection. It remembers no refusal: the next server may differ.
 type renewal struct {
 	files []string // "" stands for none
 	// load parses the files. The result also trusts the servers that first trusts.
@@ -52,15 +52,21 @@ func newRenewal(load func(first *tls.Config) (*tls.Config, error), files ...stri
 	return r
 }
 
-// configs returns what one connection tries in turn, as long as it is refused. The pair of the
+// current returns the result of the last reload. It is nil while the files of the start apply.
+func (r *renewal) current() *tls.Config {
+	if r == nil {
+		return nil
+	}
+	return r.latest.Load()
+}
+
+// choices returns what one connection tries in turn, as long as it is refused. The pair of the
 // start comes first. It gets a second try by chance, because a fixed number of tries could fall
 // into step with a balancer whose servers admit different pairs.
-func (r *renewal) configs(first *tls.Config) []*tls.Config {
-	if r == nil {
+func choices(first, now *tls.Config) []*tls.Config {
+	if now == nil {
 		return []*tls.Config{first}
 	}
-	r.reload(first)
-	now := cmp.Or(r.latest.Load(), first)
 	kept := now.Clone()
 	kept.Certificates = first.Certificates
 	kept.GetClientCertificate = first.GetClientCertificate
@@ -121,8 +127,7 @@ func (r *renewal) read() (text string) {
 // mayPass reports whether err is a refusal during a renewal, when the servers behind one address can
 // differ.
 func (r *renewal) mayPass(err error) bool {
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return r != nil && r.latest.Load() != nil && (untrusted || isAlert(err) || isHangUp(err))
+	return r.current() != nil && (isUntrusted(err) || isAlert(err) || isHangUp(err))
 }
 
 // leaf returns the certificate that config shows. It is empty if there is none.
@@ -138,6 +143,11 @@ func renewsPair(now, first *tls.Config) bool {
 		!slices.EqualFunc(now.Certificates[0].Certificate, first.Certificates[0].Certificate, bytes.Equal)
 }
 
+func isUntrusted(err error) bool {
+	_, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	return ok || errors.Is(err, errOtherCertificate)
+}
+
 func isAlert(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "remote error"
@@ -151,5 +161,6 @@ func isHangUp(err error) bool {
 // refusesPair reports whether err is a refusal of config's pair. Some proxies refuse by hanging up.
 // That looks like an outage, so it counts only for an expired pair.
 func refusesPair(err error, config *tls.Config) bool {
-	return isAlert(err) || isHangUp(err) && time.Now().After(leaf(config).NotAfter)
+	cert := leaf(config)
+	return isAlert(err) || isHangUp(err) && cert.Raw != nil && time.Now().After(cert.NotAfter)
 }

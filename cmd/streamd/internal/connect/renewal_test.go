@@ -135,6 +135,9 @@ func TestEachConnectionChoosesItsPair(t *testing.T) {
 		{"an outage after the expiry", expired, alerts, hangsUp, hangsUp, true},
 		{"the error is about the renewed pair", expired, hangsUp, alerts, alerts, true},
 	}
+	if err := errors.Join(valid.connect(alerts, answers), expired.connect(alerts, answers)); err != nil {
+		t.Fatal(err)
+	}
 	for range 10 { // the number of tries is random
 		for _, c := range cases {
 			err := c.tool.connect(c.onFirst, c.onRenewed)
@@ -170,12 +173,28 @@ func TestUnchangedFilesAreParsedOnce(t *testing.T) {
 		return load(first)
 	}
 	for range 5 {
-		if err := tool.connect(alerts, answers); err != nil {
-			t.Fatal(err)
+		if err := tool.connect(alerts, alerts); !isAlert(err) {
+			t.Fatalf("the error is %v", err)
 		}
 	}
 	if loads != 1 {
 		t.Errorf("the files were parsed %d times", loads)
+	}
+}
+
+// Even a short wait for a slow file system can make a heartbeat late.
+func TestOnlyARefusalReadsTheFiles(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	tool.renewal.load = func(*tls.Config) (*tls.Config, error) {
+		t.Error("the files were read")
+		return nil, os.ErrNotExist
+	}
+	if err := tool.connect(answers, alerts); err != nil {
+		t.Error(err)
+	}
+	tool.onFirst.Store(int64(hangsUp))
+	if _, err := tool.Dial(t.Context(), tool.Addr); !isHangUp(err) {
+		t.Errorf("the error of an outage is %v", err)
 	}
 }
 
@@ -189,11 +208,11 @@ func TestConnectionsShareOneWaitForFilesThatHang(t *testing.T) {
 	for _, timeout := range []time.Duration{time.Millisecond, time.Hour} {
 		tool.renewal.timeout = timeout
 		done := make(chan error, 1)
-		go func() { done <- tool.connect(answers, alerts) }()
+		go func() { done <- tool.connect(alerts, answers) }()
 		select {
 		case err := <-done:
-			if err != nil {
-				t.Fatal(err)
+			if !isAlert(err) {
+				t.Fatalf("the error is %v", err)
 			}
 		case <-time.After(time.Minute):
 			t.Fatal("a connection waits for a read that is already late")
@@ -212,12 +231,12 @@ func TestFilesWithAnotherNameAreNotUsed(t *testing.T) {
 		return &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{{Leaf: other}}}, nil
 	}
 	savePair(t, filepath.Dir(tool.Login.Cert), time.Now())
-	configs := tool.renewal.configs(tool.TLSConfig)
-	if len(configs) != 1 || configs[0].RootCAs != tool.TLSConfig.RootCAs {
-		t.Errorf("%d configurations, the first with the authorities %v", len(configs), configs[0].RootCAs)
-	}
+	tool.onRenewed.Store(int64(alerts))
 	if _, err := tool.Dial(context.Background(), tool.Addr); !isAlert(err) {
 		t.Errorf("the error is %#v, which ends no worker", err)
+	}
+	if tool.renewal.current() != nil {
+		t.Error("the files are in use")
 	}
 }
 
