@@ -187,13 +187,14 @@ func (p *pickyProxy) carry(client *tls.Conn, socket string) {
 	link.carry(client, server, 0)
 }
 
-func TestWorkRenewsBehindAProxyThatHangsUp(t *testing.T) {
+func TestWorkRenewsAnExpiredPair(t *testing.T) {
 	t.Parallel()
 	certs, renewed := kit.NewCertificates(t), kit.NewCertificates(t, "worker")
 	authority := kit.Must[*peer.Authority](t)(peer.NewAuthority("test", time.Now()))
 	kit.Equal(t, "an expired certificate", authority.SaveClient(certs.Dir, "worker", time.Now().AddDate(-30, 0, 0)), nil)
 	p := kit.StartStreamd(t, kit.Binary)
 	proxy := startPickyProxy(t, certs, p.Sock)
+	proxy.strict.Store(true)
 	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
 	w.gets(renewed, "worker.crt", "worker.key")
 	proxy.admit(renewed, "worker")

@@ -108,7 +108,7 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	first, r := c.endpoint.TLSConfig, c.endpoint.renewal
 	known := r.current()
 	err := c.openWithEach(choices(first, known), timeout, ping)
-	if r != nil && (isUntrusted(err) || refusesPair(err, first)) {
+	if r != nil && (isUntrusted(err) || isAlert(err)) {
 		r.reload(first)
 		if now := r.current(); now != known {
 			return c.openWithEach(choices(first, now), timeout, ping)
@@ -122,7 +122,7 @@ func (c *Conn) openWithEach(configs []*tls.Config, timeout time.Duration, ping b
 	last := len(configs) - 1
 	for _, config := range configs[:last] {
 		// TLS 1.3 refuses a pair only after the handshake, so an answer is needed.
-		if err := c.openWith(config, timeout, true); !refusesPair(err, config) {
+		if err := c.openWith(config, timeout, true); !isAlert(err) {
 			return err
 		}
 	}

@@ -6,14 +6,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"io"
 	"math/rand/v2"
 	"net"
 	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/streamd/streamd/internal/textfile"
@@ -26,7 +24,8 @@ const (
 
 // renewal adds the TLS files of now to those of the start, because the files can be replaced before
 // or after a server is ready for them. Only a refusal reads them, so that a slow file system delays
-// no other connection. It remembers no refusal: the next server may differ.
+// no other connection. It remembers no refusal: the next server may differ. A hang-up is no refusal:
+// a proxy that limits the rate of connections hangs up, and more tries would keep the rate high.
 type renewal struct {
 	files []string // "" stands for none
 	// load parses the files. The result also trusts the servers that first trusts.
@@ -127,7 +126,7 @@ func (r *renewal) read() (text string) {
 // mayPass reports whether err is a refusal during a renewal, when the servers behind one address can
 // differ.
 func (r *renewal) mayPass(err error) bool {
-	return r.current() != nil && (isUntrusted(err) || isAlert(err) || isHangUp(err))
+	return r.current() != nil && (isUntrusted(err) || isAlert(err))
 }
 
 // leaf returns the certificate that config shows. It is empty if there is none.
@@ -151,16 +150,4 @@ func isUntrusted(err error) bool {
 func isAlert(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "remote error"
-}
-
-func isHangUp(err error) bool {
-	hangUps := []error{errHungUp, io.EOF, syscall.ECONNRESET, syscall.EPIPE}
-	return slices.ContainsFunc(hangUps, func(e error) bool { return errors.Is(err, e) })
-}
-
-// refusesPair reports whether err is a refusal of config's pair. Some proxies refuse by hanging up.
-// That looks like an outage, so it counts only for an expired pair.
-func refusesPair(err error, config *tls.Config) bool {
-	cert := leaf(config)
-	return isAlert(err) || isHangUp(err) && cert.Raw != nil && time.Now().After(cert.NotAfter)
 }

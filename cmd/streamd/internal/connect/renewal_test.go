@@ -54,6 +54,7 @@ type renewedTool struct {
 	Endpoint
 	onFirst, onRenewed atomic.Int64 // verdicts
 	renewedShown       atomic.Int64
+	connections        atomic.Int64
 	first              *x509.Certificate
 }
 
@@ -97,6 +98,7 @@ func (r *renewedTool) judge(state tls.ConnectionState) verdict {
 
 func (r *renewedTool) serve(listener net.Listener) {
 	for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+		r.connections.Add(1)
 		_, err := conn.Read(make([]byte, 64))
 		if err == nil && r.judge(conn.(*tls.Conn).ConnectionState()) == answers {
 			_, _ = conn.Write([]byte("+PONG\r\n"))
@@ -130,10 +132,9 @@ func TestEachConnectionChoosesItsPair(t *testing.T) {
 		{"the renewed pair is early", valid, answers, alerts, answers, false},
 		{"an outage", valid, hangsUp, alerts, hangsUp, false},
 		{"an outage after the refusal", valid, alerts, hangsUp, hangsUp, true},
-		{"a proxy hangs up on an expired pair", expired, hangsUp, answers, answers, true},
+		{"an expired pair is refused", expired, alerts, answers, answers, true},
 		{"a proxy admits an expired pair", expired, answers, alerts, answers, false},
-		{"an outage after the expiry", expired, alerts, hangsUp, hangsUp, true},
-		{"the error is about the renewed pair", expired, hangsUp, alerts, alerts, true},
+		{"an outage after the expiry", expired, hangsUp, answers, hangsUp, false},
 	}
 	if err := errors.Join(valid.connect(alerts, answers), expired.connect(alerts, answers)); err != nil {
 		t.Fatal(err)
@@ -150,6 +151,23 @@ func TestEachConnectionChoosesItsPair(t *testing.T) {
 			if shown := c.tool.renewedShown.Swap(0) > 0; got != c.want || shown != c.showsRenewed {
 				t.Fatalf("%s: the error is %v, and the renewed pair was shown: %t", c.name, err, shown)
 			}
+		}
+	}
+}
+
+// A proxy that limits the rate of connections hangs up, so more tries would keep a worker out.
+func TestAHangUpCostsOneConnection(t *testing.T) {
+	for name, issued := range map[string]time.Time{"valid": time.Now(), "expired": time.Now().AddDate(-30, 0, 0)} {
+		tool := newRenewedTool(t, issued)
+		if err := tool.connect(alerts, answers); err != nil {
+			t.Fatal(err)
+		}
+		tool.onFirst.Store(int64(hangsUp))
+		tool.onRenewed.Store(int64(hangsUp))
+		tool.connections.Store(0)
+		_, err := tool.Dial(t.Context(), tool.Addr)
+		if n := tool.connections.Load(); err == nil || n != 1 {
+			t.Errorf("%s pair: %d connections, and the error is %v", name, n, err)
 		}
 	}
 }
@@ -193,7 +211,7 @@ func TestOnlyARefusalReadsTheFiles(t *testing.T) {
 		t.Error(err)
 	}
 	tool.onFirst.Store(int64(hangsUp))
-	if _, err := tool.Dial(t.Context(), tool.Addr); !isHangUp(err) {
+	if _, err := tool.Dial(t.Context(), tool.Addr); err == nil || isAlert(err) {
 		t.Errorf("the error of an outage is %v", err)
 	}
 }
