@@ -201,6 +201,21 @@ func TestWorkRenewsAnExpiredPair(t *testing.T) {
 	w.reconnects("renewed")
 }
 
+// The proxy would hang up on the old pair, which looks like an outage.
+func TestWorkRenewsBehindAProxyOfTheNewAuthority(t *testing.T) {
+	t.Parallel()
+	old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	var proxy atomic.Pointer[pickyProxy]
+	proxy.Store(startPickyProxy(t, old, p.Sock))
+	link := startRoutedLink(t, func() string { return proxy.Load().addr }, 0)
+	w := startTLSWorker(t, p.Client(), link.addr, old)
+	w.gets(renewed, "ca.crt", "worker.crt", "worker.key")
+	proxy.Store(startPickyProxy(t, renewed, p.Sock))
+	w.reconnects("renewed")
+	kit.Equal(t, "old certificates", proxy.Load().shown.Load(), 0)
+}
+
 func TestTailReturnsToTheCertificateThatAProxyAdmits(t *testing.T) {
 	t.Parallel()
 	certs := kit.NewCertificates(t, "worker")

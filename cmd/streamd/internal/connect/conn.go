@@ -108,7 +108,7 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	first, r := c.endpoint.TLSConfig, c.endpoint.renewal
 	known := r.current()
 	err := c.openWithEach(choices(first, known), timeout, ping)
-	if r != nil && (isUntrusted(err) || isAlert(err)) {
+	if r != nil && isRefusal(err, first) {
 		r.reload(first)
 		if now := r.current(); now != known {
 			return c.openWithEach(choices(first, now), timeout, ping)
@@ -117,12 +117,12 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	return err
 }
 
-// openWithEach tries configs in turn, as long as the server refuses their pairs.
+// openWithEach tries configs in turn, as long as a certificate is refused.
 func (c *Conn) openWithEach(configs []*tls.Config, timeout time.Duration, ping bool) error {
 	last := len(configs) - 1
 	for _, config := range configs[:last] {
 		// TLS 1.3 refuses a pair only after the handshake, so an answer is needed.
-		if err := c.openWith(config, timeout, true); !isAlert(err) {
+		if err := c.openWith(config, timeout, true); !isRefusal(err, config) {
 			return err
 		}
 	}

@@ -59,23 +59,19 @@ func (r *renewal) current() *tls.Config {
 	return r.latest.Load()
 }
 
-// choices returns what one connection tries in turn, as long as it is refused. The pair of the
-// start comes first. It gets a second try by chance, because a fixed number of tries could fall
-// into step with a balancer whose servers admit different pairs.
+// choices returns what one connection tries in turn, as long as TLS fails. The files of the start
+// come first, and a server of a new authority sees only the new pair. The first files get a second
+// try by chance, because a fixed number could fall into step with a balancer whose servers differ.
 func choices(first, now *tls.Config) []*tls.Config {
-	if now == nil {
-		return []*tls.Config{first}
-	}
-	kept := now.Clone()
-	kept.Certificates = first.Certificates
-	kept.GetClientCertificate = first.GetClientCertificate
 	switch {
+	case now == nil:
+		return []*tls.Config{first}
 	case !renewsPair(now, first):
-		return []*tls.Config{kept}
+		return []*tls.Config{now}
 	case rand.IntN(2) == 0:
-		return []*tls.Config{kept, kept, now}
+		return []*tls.Config{first, first, now}
 	}
-	return []*tls.Config{kept, now}
+	return []*tls.Config{first, now}
 }
 
 // reload reads the files, or joins the read in progress. It does not wait for one that is late.
@@ -123,10 +119,10 @@ func (r *renewal) read() (text string) {
 	return text
 }
 
-// mayPass reports whether err is a refusal during a renewal, when the servers behind one address can
+// mayPass reports whether err is an alert during a renewal, when the servers behind one address can
 // differ.
 func (r *renewal) mayPass(err error) bool {
-	return r.current() != nil && (isUntrusted(err) || isAlert(err))
+	return r.current() != nil && isAlert(err)
 }
 
 // leaf returns the certificate that config shows. It is empty if there is none.
@@ -142,9 +138,11 @@ func renewsPair(now, first *tls.Config) bool {
 		!slices.EqualFunc(now.Certificates[0].Certificate, first.Certificates[0].Certificate, bytes.Equal)
 }
 
-func isUntrusted(err error) bool {
-	_, ok := errors.AsType[*tls.CertificateVerificationError](err)
-	return ok || errors.Is(err, errOtherCertificate)
+// isRefusal reports whether either side has refused the other's certificate, so that other files may
+// help. They cannot if config uses the system's authorities, which a process reads once.
+func isRefusal(err error, config *tls.Config) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return untrusted && config.RootCAs != nil || errors.Is(err, errOtherCertificate) || isAlert(err)
 }
 
 func isAlert(err error) bool {

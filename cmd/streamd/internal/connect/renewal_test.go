@@ -181,6 +181,22 @@ func TestDialHidesRefusalsDuringARenewal(t *testing.T) {
 	}
 }
 
+// Only a restart brings the system's new authorities, so this error must still end a worker.
+func TestDialShowsAnUnknownAuthorityDuringARenewal(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	if err := tool.connect(alerts, answers); err != nil {
+		t.Fatal(err)
+	}
+	tool.TLSConfig.InsecureSkipVerify = false
+	tool.renewal.current().InsecureSkipVerify = false
+	tool.connections.Store(0)
+	_, err := tool.Dial(t.Context(), tool.Addr)
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	if n := tool.connections.Load(); !untrusted || n != 1 {
+		t.Errorf("%d connections, and the error is %#v", n, err)
+	}
+}
+
 // A system's bundle of authorities takes milliseconds to parse, and a tool retries all through an outage.
 func TestUnchangedFilesAreParsedOnce(t *testing.T) {
 	tool := newRenewedTool(t, time.Now())
