@@ -216,6 +216,25 @@ func TestWorkRenewsBehindAProxyOfTheNewAuthority(t *testing.T) {
 	kit.Equal(t, "old certificates", proxy.Load().shown.Load(), 0)
 }
 
+// The worker already trusts the new authority, so only a hang-up tells it of the new pair.
+func TestWorkRenewsItsAuthorityAndLaterItsPair(t *testing.T) {
+	t.Parallel()
+	old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
+	p := kit.StartStreamd(t, kit.Binary)
+	var proxy atomic.Pointer[pickyProxy]
+	proxy.Store(startPickyProxy(t, old, p.Sock))
+	link := startRoutedLink(t, func() string { return proxy.Load().addr }, 0)
+	w := startTLSWorker(t, p.Client(), link.addr, old)
+	w.gets(renewed, "ca.crt")
+	next := startPickyProxy(t, renewed, p.Sock)
+	next.admit(old, "worker")
+	proxy.Store(next)
+	w.reconnects("with the new authority")
+	w.gets(renewed, "worker.crt", "worker.key")
+	next.admit(renewed, "worker")
+	w.reconnects("with the new pair")
+}
+
 func TestTailReturnsToTheCertificateThatAProxyAdmits(t *testing.T) {
 	t.Parallel()
 	certs := kit.NewCertificates(t, "worker")

@@ -108,7 +108,9 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	first, r := c.endpoint.TLSConfig, c.endpoint.renewal
 	known := r.current()
 	err := c.openWithEach(choices(first, known), timeout, ping)
-	if r != nil && isRefusal(err, first) {
+	// The pair can follow its authority later. Some proxies then hang up after the handshake.
+	awaitsPair := known != nil && !renewsPair(known, first)
+	if r != nil && (isRefusal(err, first) || awaitsPair && err != nil && c.raw != nil) {
 		r.reload(first)
 		if now := r.current(); now != known {
 			return c.openWithEach(choices(first, now), timeout, ping)

@@ -23,9 +23,9 @@ const (
 )
 
 // renewal adds the TLS files of now to those of the start, because the files can be replaced before
-// or after a server is ready for them. Only a refusal reads them, so that a slow file system delays
-// no other connection. It remembers no refusal: the next server may differ. A hang-up is no refusal:
-// a proxy that limits the rate of connections hangs up, and more tries would keep the rate high.
+// or after a server is ready for them. Only a failed connection reads them, so that a slow file
+// system delays no other. It remembers no refusal: the next server may differ. A hang-up is no
+// refusal: a proxy that limits the rate of connections hangs up, and more tries would keep it high.
 type renewal struct {
 	files []string // "" stands for none
 	// load parses the files. The result also trusts the servers that first trusts.

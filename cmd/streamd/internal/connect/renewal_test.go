@@ -172,6 +172,19 @@ func TestAHangUpCostsOneConnection(t *testing.T) {
 	}
 }
 
+// The files may be ahead of the server by a second renewal.
+func TestAnOutageKeepsTheRenewedPair(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	if err := tool.connect(alerts, answers); err != nil {
+		t.Fatal(err)
+	}
+	known := tool.renewal.current()
+	savePair(t, filepath.Dir(tool.Login.Cert), time.Now())
+	if err := tool.connect(alerts, hangsUp); err == nil || tool.renewal.current() != known {
+		t.Errorf("the files were read, or the connection did not fail: %v", err)
+	}
+}
+
 // A worker searches for the leader again after any error but a TLS refusal.
 func TestDialHidesRefusalsDuringARenewal(t *testing.T) {
 	tool := newRenewedTool(t, time.Now())
