@@ -108,9 +108,8 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	first, r := c.endpoint.TLSConfig, c.endpoint.renewal
 	known := r.current()
 	err := c.openWithEach(choices(first, known), timeout, ping)
-	// The pair can follow its authority later. Some proxies then hang up after the handshake.
-	awaitsPair := known != nil && !renewsPair(known, first)
-	if r != nil && (isRefusal(err, first) || awaitsPair && err != nil && c.raw != nil) {
+	awaitsPair := known != nil && !renewsPair(known, first) // it can follow its authority later
+	if r != nil && (isRefusal(err, first) || awaitsPair && c.hungUp()) {
 		r.reload(first)
 		if now := r.current(); now != known {
 			return c.openWithEach(choices(first, now), timeout, ping)
@@ -124,7 +123,7 @@ func (c *Conn) openWithEach(configs []*tls.Config, timeout time.Duration, ping b
 	last := len(configs) - 1
 	for _, config := range configs[:last] {
 		// TLS 1.3 refuses a pair only after the handshake, so an answer is needed.
-		if err := c.openWith(config, timeout, true); !isRefusal(err, config) {
+		if err := c.openWith(config, timeout, true); !isRefusal(err, config) && !c.hungUp() {
 			return err
 		}
 	}

@@ -6,12 +6,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"net"
 	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/streamd/streamd/internal/textfile"
@@ -24,8 +26,7 @@ const (
 
 // renewal adds the TLS files of now to those of the start, because the files can be replaced before
 // or after a server is ready for them. Only a failed connection reads them, so that a slow file
-// system delays no other. It remembers no refusal: the next server may differ. A hang-up is no
-// refusal: a proxy that limits the rate of connections hangs up, and more tries would keep it high.
+// system delays no other. It remembers no refusal: the next server may differ.
 type renewal struct {
 	files []string // "" stands for none
 	// load parses the files. The result also trusts the servers that first trusts.
@@ -93,8 +94,8 @@ func (r *renewal) reload(first *tls.Config) {
 	<-reading
 }
 
-// update sets latest. It leaves out all files if the certificate has another name, which could log
-// in a user who lacks permissions.
+// update sets latest. A certificate with another name begins no renewal, because it could log in a
+// user who lacks permissions. It can end one, which would otherwise be stuck halfway.
 func (r *renewal) update(first *tls.Config) {
 	text := r.read()
 	if text == r.text {
@@ -104,10 +105,9 @@ func (r *renewal) update(first *tls.Config) {
 	if err != nil { // as while only one file of a pair is replaced
 		return
 	}
-	if leaf(now).Subject.CommonName != leaf(first).Subject.CommonName {
-		now = nil
+	if r.current() != nil || leaf(now).Subject.CommonName == leaf(first).Subject.CommonName {
+		r.latest.Store(now)
 	}
-	r.latest.Store(now)
 	r.text = text
 }
 
@@ -138,7 +138,7 @@ func renewsPair(now, first *tls.Config) bool {
 		!slices.EqualFunc(now.Certificates[0].Certificate, first.Certificates[0].Certificate, bytes.Equal)
 }
 
-// isRefusal reports whether either side has refused the other's certificate, so that other files may
+// isRefusal reports whether either side has refused the other's certificate, so other files may
 // help. They cannot if config uses the system's authorities, which a process reads once.
 func isRefusal(err error, config *tls.Config) bool {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
@@ -148,4 +148,11 @@ func isRefusal(err error, config *tls.Config) bool {
 func isAlert(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "remote error"
+}
+
+// hungUp reports whether the server ended c after the handshake, which is how some proxies refuse a
+// pair. One that limits the rate of connections hangs up earlier, and must get no more tries.
+func (c *Conn) hungUp() bool {
+	hangUps := []error{errHungUp, io.EOF, syscall.ECONNRESET, syscall.EPIPE}
+	return c.raw != nil && slices.ContainsFunc(hangUps, func(e error) bool { return errors.Is(c.failed, e) })
 }

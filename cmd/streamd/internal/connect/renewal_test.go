@@ -44,8 +44,8 @@ func savePair(t *testing.T, dir string, issued time.Time) tls.Certificate {
 type verdict int
 
 const (
-	alerts verdict = iota
-	hangsUp
+	alerts  verdict = iota
+	hangsUp         // after the handshake
 	answers
 )
 
@@ -55,6 +55,7 @@ type renewedTool struct {
 	onFirst, onRenewed atomic.Int64 // verdicts
 	renewedShown       atomic.Int64
 	connections        atomic.Int64
+	limited            atomic.Bool // the server hangs up before the handshake
 	first              *x509.Certificate
 }
 
@@ -99,6 +100,10 @@ func (r *renewedTool) judge(state tls.ConnectionState) verdict {
 func (r *renewedTool) serve(listener net.Listener) {
 	for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 		r.connections.Add(1)
+		if r.limited.Load() {
+			_ = conn.Close()
+			continue
+		}
 		_, err := conn.Read(make([]byte, 64))
 		if err == nil && r.judge(conn.(*tls.Conn).ConnectionState()) == answers {
 			_, _ = conn.Write([]byte("+PONG\r\n"))
@@ -130,11 +135,11 @@ func TestEachConnectionChoosesItsPair(t *testing.T) {
 		{"both are admitted", valid, answers, answers, answers, false},
 		{"neither is admitted", valid, alerts, alerts, alerts, true},
 		{"the renewed pair is early", valid, answers, alerts, answers, false},
-		{"an outage", valid, hangsUp, alerts, hangsUp, false},
+		{"a proxy hangs up on the first pair", valid, hangsUp, answers, answers, true},
+		{"an outage behind a proxy", valid, hangsUp, hangsUp, hangsUp, true},
 		{"an outage after the refusal", valid, alerts, hangsUp, hangsUp, true},
 		{"an expired pair is refused", expired, alerts, answers, answers, true},
 		{"a proxy admits an expired pair", expired, answers, alerts, answers, false},
-		{"an outage after the expiry", expired, hangsUp, answers, hangsUp, false},
 	}
 	if err := errors.Join(valid.connect(alerts, answers), expired.connect(alerts, answers)); err != nil {
 		t.Fatal(err)
@@ -156,14 +161,13 @@ func TestEachConnectionChoosesItsPair(t *testing.T) {
 }
 
 // A proxy that limits the rate of connections hangs up, so more tries would keep a worker out.
-func TestAHangUpCostsOneConnection(t *testing.T) {
+func TestAHangUpBeforeTheHandshakeCostsOneConnection(t *testing.T) {
 	for name, issued := range map[string]time.Time{"valid": time.Now(), "expired": time.Now().AddDate(-30, 0, 0)} {
 		tool := newRenewedTool(t, issued)
 		if err := tool.connect(alerts, answers); err != nil {
 			t.Fatal(err)
 		}
-		tool.onFirst.Store(int64(hangsUp))
-		tool.onRenewed.Store(int64(hangsUp))
+		tool.limited.Store(true)
 		tool.connections.Store(0)
 		_, err := tool.Dial(t.Context(), tool.Addr)
 		if n := tool.connections.Load(); err == nil || n != 1 {
@@ -267,23 +271,43 @@ func TestConnectionsShareOneWaitForFilesThatHang(t *testing.T) {
 	}
 }
 
+// loadOtherName makes the tool's files seem to have changed to a certificate with another name.
+func (r *renewedTool) loadOtherName(t *testing.T) {
+	pair := savePair(t, filepath.Dir(r.Login.Cert), time.Now())
+	pair.Leaf = &x509.Certificate{Subject: pkix.Name{CommonName: "other"}}
+	r.renewal.load = func(first *tls.Config) (*tls.Config, error) {
+		now := first.Clone()
+		now.Certificates = []tls.Certificate{pair}
+		now.GetClientCertificate = nil
+		return now, nil
+	}
+}
+
 // New authorities without the new pair would turn a wait for a trusted server into a refusal.
-func TestFilesWithAnotherNameAreNotUsed(t *testing.T) {
+func TestFilesWithAnotherNameBeginNoRenewal(t *testing.T) {
 	tool := newRenewedTool(t, time.Now())
-	if err := tool.connect(alerts, answers); err != nil {
-		t.Fatal(err)
-	}
-	tool.renewal.load = func(*tls.Config) (*tls.Config, error) {
-		other := &x509.Certificate{Subject: pkix.Name{CommonName: "other"}}
-		return &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{{Leaf: other}}}, nil
-	}
-	savePair(t, filepath.Dir(tool.Login.Cert), time.Now())
-	tool.onRenewed.Store(int64(alerts))
-	if _, err := tool.Dial(context.Background(), tool.Addr); !isAlert(err) {
+	tool.loadOtherName(t)
+	tool.onRenewed.Store(int64(answers))
+	if _, err := tool.Dial(t.Context(), tool.Addr); !isAlert(err) {
 		t.Errorf("the error is %#v, which ends no worker", err)
 	}
 	if tool.renewal.current() != nil {
 		t.Error("the files are in use")
+	}
+}
+
+// The files of the start have been refused already, so there is no way back.
+func TestARenewalCanEndWithAnotherName(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	if err := tool.connect(alerts, answers); err != nil {
+		t.Fatal(err)
+	}
+	tool.loadOtherName(t)
+	if err := tool.connect(alerts, alerts); !isAlert(err) {
+		t.Fatalf("the error is %v", err)
+	}
+	if err := tool.connect(alerts, answers); err != nil {
+		t.Error(err)
 	}
 }
 
