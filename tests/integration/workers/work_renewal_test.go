@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -81,6 +80,35 @@ func (w *tlsWorker) exitsWithin(d time.Duration) bool {
 	}
 }
 
+// steadyLink leads to one address at a time, and moves during an outage.
+type steadyLink struct {
+	addr   string
+	target atomic.Pointer[string] // nil during the outage
+	missed atomic.Int64
+}
+
+func startSteadyLink(t *testing.T, target string) *steadyLink {
+	l := new(steadyLink)
+	l.target.Store(&target)
+	l.addr = startRoutedLink(t, func() string {
+		if target := l.target.Load(); target != nil {
+			return *target
+		}
+		l.missed.Add(1)
+		return "no address"
+	}, 0).addr
+	return l
+}
+
+// cut waits until w searches, because a change between its search and its connection ends a worker.
+func (l *steadyLink) cut(w *tlsWorker) {
+	l.target.Store(nil)
+	kit.Until(w.t, "the worker searches", func() bool {
+		w.server.Do("CLIENT", "KILL", "TYPE", "normal")
+		return l.missed.Load() >= 10
+	})
+}
+
 // The authority changes, and the worker gets some files before the server does.
 func TestWorkWithRenewedCertificate(t *testing.T) {
 	t.Parallel()
@@ -94,12 +122,15 @@ func TestWorkWithRenewedCertificate(t *testing.T) {
 			old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
 			port := kit.FreePort(t)
 			c := kit.StartStreamd(t, kit.Binary, old.Flags(port)...).Client()
-			w := startTLSWorker(t, c, "127.0.0.1:"+port, old)
+			link := startSteadyLink(t, "127.0.0.1:"+port)
+			w := startTLSWorker(t, c, link.addr, old)
 			w.gets(renewed, early...)
 			w.gets(renewed, "ca.crt", "worker.crt", "worker.key")
+			link.cut(w)
 			c.Want("+OK", "CONFIG", "SET", "tls-cert-file", renewed.Path("server.crt"),
 				"tls-key-file", renewed.Path("server.key"), "tls-ca-cert-file", renewed.Path("ca.crt"))
-			w.reconnects("renewed")
+			link.target.Store(new("127.0.0.1:" + port))
+			w.runs("renewed")
 		})
 	}
 }
@@ -122,7 +153,7 @@ func TestTailGetsACertificateBeforeItsUserExists(t *testing.T) {
 	}, 0)
 	w := startTLSTool(t, c, link.addr, certs, "tail", "-f", "s")
 	w.gets(certs, "next.crt", "next.key")
-	for range 10 { // the choice of a pair is random
+	for range 15 { // single alerts do not add up
 		refuses.Store(true)
 		w.reconnects("after an alert")
 	}
@@ -195,10 +226,13 @@ func TestWorkRenewsAnExpiredPair(t *testing.T) {
 	p := kit.StartStreamd(t, kit.Binary)
 	proxy := startPickyProxy(t, certs, p.Sock)
 	proxy.strict.Store(true)
-	w := startTLSWorker(t, p.Client(), proxy.addr, certs)
+	link := startSteadyLink(t, proxy.addr)
+	w := startTLSWorker(t, p.Client(), link.addr, certs)
 	w.gets(renewed, "worker.crt", "worker.key")
+	link.cut(w)
 	proxy.admit(renewed, "worker")
-	w.reconnects("renewed")
+	link.target.Store(&proxy.addr)
+	w.runs("renewed")
 }
 
 // The proxy would hang up on the old pair, which looks like an outage.
@@ -206,43 +240,24 @@ func TestWorkRenewsBehindAProxyOfTheNewAuthority(t *testing.T) {
 	t.Parallel()
 	old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
 	p := kit.StartStreamd(t, kit.Binary)
-	var proxy atomic.Pointer[pickyProxy]
-	proxy.Store(startPickyProxy(t, old, p.Sock))
-	link := startRoutedLink(t, func() string { return proxy.Load().addr }, 0)
+	link := startSteadyLink(t, startPickyProxy(t, old, p.Sock).addr)
 	w := startTLSWorker(t, p.Client(), link.addr, old)
 	w.gets(renewed, "ca.crt", "worker.crt", "worker.key")
-	proxy.Store(startPickyProxy(t, renewed, p.Sock))
-	w.reconnects("renewed")
-	kit.Equal(t, "old certificates", proxy.Load().shown.Load(), 0)
+	link.cut(w)
+	proxy := startPickyProxy(t, renewed, p.Sock)
+	link.target.Store(&proxy.addr)
+	w.runs("renewed")
+	kit.Equal(t, "old certificates", proxy.shown.Load(), 0)
 }
 
-// The worker already trusts the new authority, so only a hang-up tells it of the new pair.
-func TestWorkRenewsItsAuthorityAndLaterItsPair(t *testing.T) {
-	t.Parallel()
-	old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
-	p := kit.StartStreamd(t, kit.Binary)
-	var proxy atomic.Pointer[pickyProxy]
-	proxy.Store(startPickyProxy(t, old, p.Sock))
-	link := startRoutedLink(t, func() string { return proxy.Load().addr }, 0)
-	w := startTLSWorker(t, p.Client(), link.addr, old)
-	w.gets(renewed, "ca.crt")
-	next := startPickyProxy(t, renewed, p.Sock)
-	next.admit(old, "worker")
-	proxy.Store(next)
-	w.reconnects("with the new authority")
-	w.gets(renewed, "worker.crt", "worker.key")
-	next.admit(renewed, "worker")
-	w.reconnects("with the new pair")
-}
-
-func TestTailReturnsToTheCertificateThatAProxyAdmits(t *testing.T) {
+func TestTailKeepsTheCertificateThatAProxyAdmits(t *testing.T) {
 	t.Parallel()
 	certs := kit.NewCertificates(t, "worker")
 	p := kit.StartStreamd(t, kit.Binary)
 	proxy := startPickyProxy(t, certs, p.Sock)
 	w := startTLSTool(t, p.Client(), proxy.addr, certs, "tail", "-f", "s")
 	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
-	for range 10 { // the choice of a pair is random
+	for range 15 { // single alerts do not add up
 		proxy.alerts.Store(true)
 		w.reconnects("after an alert")
 	}
@@ -256,8 +271,6 @@ func TestWorkKeepsItsCertificateThroughOutages(t *testing.T) {
 	link := startRoutedLink(t, func() string { return proxy.addr }, 0)
 	w := startTLSWorker(t, p.Client(), link.addr, certs)
 	w.gets(kit.NewCertificates(t, "worker"), "worker.crt", "worker.key")
-	proxy.alerts.Store(true)
-	w.reconnects("after it has read the files")
 	var cuts atomic.Bool
 	link.breaks.Store(new(func(bytes []byte) bool {
 		const handshake = 22 // the type of a TLS record
@@ -284,37 +297,6 @@ func alternate(t *testing.T, one, another string) (addr string, begin func()) {
 	return link.addr, func() { begun.Store(true) }
 }
 
-func TestWorkBehindProxiesOfTwoAuthorities(t *testing.T) {
-	t.Parallel()
-	old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
-	p := kit.StartStreamd(t, kit.Binary)
-	second := startPickyProxy(t, renewed, p.Sock)
-	second.admit(old, "worker")
-	addr, begin := alternate(t, startPickyProxy(t, old, p.Sock).addr, second.addr)
-	w := startTLSWorker(t, p.Client(), addr, old)
-	w.gets(renewed, "ca.crt")
-	begin()
-	w.reconnects("mixed")
-}
-
-func TestTailBehindProxiesThatAdmitDifferentPairs(t *testing.T) {
-	t.Parallel()
-	old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
-	p := kit.StartStreamd(t, kit.Binary)
-	first := startPickyProxy(t, old, p.Sock)
-	second := startPickyProxy(t, old, p.Sock)
-	second.admit(renewed, "worker")
-	first.strict.Store(true)
-	second.strict.Store(true)
-	addr, begin := alternate(t, first.addr, second.addr)
-	w := startTLSTool(t, p.Client(), addr, old, "tail", "-f", "s")
-	w.gets(renewed, "worker.crt", "worker.key")
-	begin()
-	for range 3 {
-		w.reconnects("mixed")
-	}
-}
-
 // The search for the leader passes, and the worker's own connection does not. A restart may help.
 func TestWorkExitsIfItsOwnConnectionIsRefused(t *testing.T) {
 	t.Parallel()
@@ -332,62 +314,6 @@ func TestWorkExitsIfItsOwnConnectionIsRefused(t *testing.T) {
 		return w.exitsWithin(time.Second)
 	})
 	kit.Equal(t, "the exit code", w.process.ProcessState.ExitCode(), 1)
-}
-
-// One proxy of four takes the new files, and none the old ones. After each search for the leader, the
-// balancer turns to those that refuse.
-func TestWorkOutlastsRefusalsOfItsNewFiles(t *testing.T) {
-	t.Parallel()
-	for _, part := range []string{"pair", "authority"} {
-		t.Run(part, func(t *testing.T) {
-			t.Parallel()
-			old, renewed := kit.NewCertificates(t, "worker"), kit.NewCertificates(t, "worker")
-			p := kit.StartStreamd(t, kit.Binary)
-			healthy := startPickyProxy(t, old, p.Sock)
-			shows, admits, files := old, renewed, []string{"worker.crt", "worker.key"}
-			if part == "authority" {
-				shows, admits, files = renewed, old, []string{"ca.crt"}
-			}
-			changed := startPickyProxy(t, shows, p.Sock)
-			changed.admit(admits, "worker")
-			changed.strict.Store(true)
-			refusing := startPickyProxy(t, old, p.Sock)
-			refusing.admit(kit.NewCertificates(t, "worker"), "worker")
-			refusing.strict.Store(true)
-			var mixed atomic.Bool
-			turn := 0
-			link := startRoutedLink(t, func() string {
-				if !mixed.Load() {
-					return healthy.addr
-				}
-				turn++
-				if turn%4 == 0 {
-					return changed.addr
-				}
-				return refusing.addr
-			}, 0)
-			w := startTLSWorker(t, p.Client(), link.addr, old)
-			w.gets(renewed, files...)
-			mixed.Store(true)
-			w.reconnects("mixed")
-			kit.Until(t, "the jobs are settled", func() bool {
-				return string(w.server.Do("XPENDING", "s", "g").Elems[0].Text) == "0"
-			})
-		})
-	}
-}
-
-// A pipe stands for a network file system that hangs.
-func TestTailOutlastsFilesThatHang(t *testing.T) {
-	t.Parallel()
-	certs := kit.NewCertificates(t, "worker")
-	p := kit.StartStreamd(t, kit.Binary)
-	proxy := startPickyProxy(t, certs, p.Sock)
-	w := startTLSTool(t, p.Client(), proxy.addr, certs, "tail", "-f", "s")
-	key := filepath.Join(w.dir, "cert.key")
-	kit.Equal(t, "a pipe for the key", errors.Join(os.Remove(key), syscall.Mkfifo(key, 0o600)), nil)
-	proxy.alerts.Store(true)
-	w.reconnects("without files")
 }
 
 // Only a restart brings the system's new authorities, or new copies of the files.

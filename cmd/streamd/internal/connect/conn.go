@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -48,17 +47,14 @@ func (e Endpoint) Conn(ctx context.Context, addr string) *Conn {
 	return &Conn{Addr: addr, endpoint: e, ctx: ctx}
 }
 
-// Dial returns a connection that is logged in, has answered once, and outlives ctx.
+// Dial returns a connection that is logged in, has answered once, and outlives ctx. It tries no new
+// TLS files, because a worker takes a refusal for final.
 func (e Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	e.TLSConfig = e.renewal.current(e.TLSConfig)
+	e.renewal = nil
 	c := e.Conn(ctx, addr)
-	for tries := 1; e.renewal.mayPass(c.Probe()); tries++ {
-		if tries == dialTries {
-			return nil, errors.New(c.failed.Error()) // a worker takes the type of a refusal for final
-		}
-		c = c.To(addr)
-	}
-	if c.failed != nil || !c.forget() {
-		return nil, cmp.Or(c.failed, context.Cause(ctx))
+	if err := c.Probe(); err != nil || !c.forget() {
+		return nil, cmp.Or(err, context.Cause(ctx))
 	}
 	return c.raw, nil
 }
@@ -106,34 +102,14 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 		return c.failed
 	}
 	first, r := c.endpoint.TLSConfig, c.endpoint.renewal
-	known := r.current()
-	err := c.openWithEach(choices(first, known), timeout, ping)
-	awaitsPair := known != nil && !renewsPair(known, first) // it can follow its authority later
-	if r != nil && (isRefusal(err, first) || awaitsPair && c.hungUp()) {
-		r.reload(first)
-		if now := r.current(); now != known {
-			return c.openWithEach(choices(first, now), timeout, ping)
-		}
-	}
+	config, onTrial := r.choose(first)
+	err := c.openWith(config, timeout, ping || onTrial) // TLS 1.3 refuses only after the handshake
+	r.record(first, config, err)
 	return err
 }
 
-// openWithEach tries configs in turn, as long as a certificate is refused.
-func (c *Conn) openWithEach(configs []*tls.Config, timeout time.Duration, ping bool) error {
-	last := len(configs) - 1
-	for _, config := range configs[:last] {
-		// TLS 1.3 refuses a pair only after the handshake, so an answer is needed.
-		if err := c.openWith(config, timeout, true); !isRefusal(err, config) && !c.hungUp() {
-			return err
-		}
-	}
-	return c.openWith(configs[last], timeout, ping || last > 0)
-}
-
-// openWith makes one attempt to connect. A nil config means no TLS.
+// openWith is open with one TLS configuration. nil means no TLS.
 func (c *Conn) openWith(config *tls.Config, timeout time.Duration, ping bool) error {
-	c.raw = nil
-	c.failed = nil
 	raw, err := c.endpoint.dial(c.ctx, c.Addr, config, min(cmp.Or(timeout, dialTimeout), dialTimeout))
 	if err != nil {
 		c.failed = UnreachableError{lostError{err}}

@@ -13,8 +13,6 @@ import (
 	"github.com/streamd/streamd/resp"
 )
 
-var errHungUp = errors.New("hung up before it answered")
-
 // lostError says that a connection ended or could not be made.
 type lostError struct{ error }
 
@@ -104,7 +102,7 @@ func (c *Conn) lost(err error) error {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return lostError{fmt.Errorf("%s does not answer", c.Addr)}
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return lostError{fmt.Errorf("%s %w", c.Addr, errHungUp)}
+		return lostError{fmt.Errorf("%s hung up before it answered", c.Addr)}
 	}
 	return lostError{fmt.Errorf("the connection to %s ended: %w", c.Addr, err)}
 }

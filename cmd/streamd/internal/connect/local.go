@@ -57,9 +57,9 @@ func (e *Endpoint) findLocal(file string) error {
 		port = st.TLSPort()
 		if e.TLSConfig == nil {
 			o := st.TLS()
-			load := func(first *tls.Config) (*tls.Config, error) { return ownTLS(st, first) }
+			load := func() (*tls.Config, error) { return ownTLS(st) }
 			e.renewal = newRenewal(load, o.Cert, o.Key, o.ClientCert, o.ClientKey)
-			e.TLSConfig, err = ownTLS(st, nil)
+			e.TLSConfig, err = ownTLS(st)
 		}
 	case port == 0:
 		e.Network, e.Addr = "unix", st.UnixSocket()
@@ -87,9 +87,8 @@ func reachable(bind []string) string {
 var errOtherCertificate = errors.New("the server's certificate differs from the one in tls-cert-file")
 
 // ownTLS returns the TLS configuration for connecting to a server whose certificate is in the
-// settings. The server must present exactly that certificate, or that of an earlier result, which
-// may be nil. The names in it are not checked.
-func ownTLS(st *settings.Settings, earlier *tls.Config) (*tls.Config, error) {
+// settings. The server must present exactly that certificate. The names in it are not checked.
+func ownTLS(st *settings.Settings) (*tls.Config, error) {
 	store, err := certs.Open(st.TLS(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
@@ -98,9 +97,6 @@ func ownTLS(st *settings.Settings, earlier *tls.Config) (*tls.Config, error) {
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		if bytes.Equal(state.PeerCertificates[0].Raw, store.Server().Certificates[0].Certificate[0]) {
 			return nil
-		}
-		if earlier != nil {
-			return earlier.VerifyConnection(state)
 		}
 		return errOtherCertificate
 	}

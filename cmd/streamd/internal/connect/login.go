@@ -52,7 +52,7 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 	if e.Login.TLS {
 		e.renewal = newRenewal(e.Login.tlsConfig, l.CACert, l.Cert, l.Key)
 	}
-	if e.TLSConfig, err = e.Login.tlsConfig(nil); err == nil && addr == "" {
+	if e.TLSConfig, err = e.Login.tlsConfig(); err == nil && addr == "" {
 		err = e.findLocal(file)
 	}
 	if err != nil {
@@ -61,9 +61,8 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 	return e, nil
 }
 
-// tlsConfig returns nil if no flag asks for TLS. It keeps the authorities of an earlier result, which
-// may be nil.
-func (l Login) tlsConfig(earlier *tls.Config) (*tls.Config, error) {
+// tlsConfig returns nil if no flag asks for TLS.
+func (l Login) tlsConfig() (*tls.Config, error) {
 	if !l.TLS {
 		if l.CACert != "" || l.Cert != "" || l.Key != "" || l.SNI != "" || l.Insecure {
 			return nil, fmt.Errorf("--%scacert, --%[1]scert, --%[1]skey, "+
@@ -78,9 +77,6 @@ func (l Login) tlsConfig(earlier *tls.Config) (*tls.Config, error) {
 	c := &tls.Config{ServerName: l.SNI, InsecureSkipVerify: l.Insecure}
 	if l.CACert != "" {
 		c.RootCAs = x509.NewCertPool()
-		if earlier != nil {
-			c.RootCAs = earlier.RootCAs.Clone()
-		}
 		if !c.RootCAs.AppendCertsFromPEM(authority) {
 			return nil, fmt.Errorf("%s contains no PEM certificate", l.CACert)
 		}

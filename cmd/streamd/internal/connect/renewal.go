@@ -1,114 +1,115 @@
 package connect
 
 import (
-	"bytes"
-	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"io"
 	"math/rand/v2"
 	"net"
 	"os"
-	"slices"
 	"sync"
-	"sync/atomic"
-	"syscall"
-	"time"
 
 	"github.com/streamd/streamd/internal/textfile"
 )
 
-const (
-	filesTimeout = 250 * time.Millisecond // below the shortest timeout of a heartbeat
-	dialTries    = 16                     // more than a balancer usually has servers
-)
+// stuckAfter is a number of refusals in a row that a balancer with some good servers rarely gives.
+const stuckAfter = 12
 
-// renewal adds the TLS files of now to those of the start, because the files can be replaced before
-// or after a server is ready for them. Only a failed connection reads them, so that a slow file
-// system delays no other. It remembers no refusal: the next server may differ.
+// renewal lets a tool that is stuck with its TLS files try those that are on disk now. Until then it
+// changes nothing, because files can be replaced before a server is ready for them. It never adds a
+// connection, and none waits for the files. A nil renewal keeps the files of the start.
 type renewal struct {
 	files []string // "" stands for none
-	// load parses the files. The result also trusts the servers that first trusts.
-	load    func(first *tls.Config) (*tls.Config, error)
-	timeout time.Duration              // of the wait for one read
-	latest  atomic.Pointer[tls.Config] // nil: the files of the start apply
+	load  func() (*tls.Config, error)
 
-	mu      sync.Mutex
-	reading <-chan struct{} // closed when the read in progress is done or late; nil without one
-	text    string          // of the files that were parsed last; it belongs to that read
+	mu       sync.Mutex
+	working  *tls.Config // of the last connection that was made; nil before one
+	latest   *tls.Config // of the changed files; nil without any
+	refusals int         // since the last connection that was made
+	reading  bool
+	text     string // of the files that were parsed last; it belongs to the read in progress
 }
 
 // newRenewal must be called before the files are first parsed. It returns nil if one is a pipe,
 // because a second read could wait, or get other data.
-func newRenewal(load func(first *tls.Config) (*tls.Config, error), files ...string) *renewal {
+func newRenewal(load func() (*tls.Config, error), files ...string) *renewal {
 	for _, file := range files {
 		if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
 			return nil
 		}
 	}
-	r := &renewal{files: files, load: load, timeout: filesTimeout}
+	r := &renewal{files: files, load: load}
 	r.text = r.read()
 	return r
 }
 
-// current returns the result of the last reload. It is nil while the files of the start apply.
-func (r *renewal) current() *tls.Config {
+// current returns the configuration that worked last.
+func (r *renewal) current(first *tls.Config) *tls.Config {
 	if r == nil {
-		return nil
+		return first
 	}
-	return r.latest.Load()
-}
-
-// choices returns what one connection tries in turn, as long as TLS fails. The files of the start
-// come first, and a server of a new authority sees only the new pair. The first files get a second
-// try by chance, because a fixed number could fall into step with a balancer whose servers differ.
-func choices(first, now *tls.Config) []*tls.Config {
-	switch {
-	case now == nil:
-		return []*tls.Config{first}
-	case !renewsPair(now, first):
-		return []*tls.Config{now}
-	case rand.IntN(2) == 0:
-		return []*tls.Config{first, first, now}
-	}
-	return []*tls.Config{first, now}
-}
-
-// reload reads the files, or joins the read in progress. It does not wait for one that is late.
-func (r *renewal) reload(first *tls.Config) {
 	r.mu.Lock()
-	if r.reading == nil {
-		ctx, done := context.WithTimeout(context.Background(), r.timeout)
-		r.reading = ctx.Done()
-		go func() {
-			defer done()
-			r.update(first)
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.reading = nil
-		}()
+	defer r.mu.Unlock()
+	if r.working == nil {
+		return first
 	}
-	reading := r.reading
-	r.mu.Unlock()
-	<-reading
+	return r.working
 }
 
-// update sets latest. A certificate with another name begins no renewal, because it could log in a
-// user who lacks permissions. It can end one, which would otherwise be stuck halfway.
-func (r *renewal) update(first *tls.Config) {
-	text := r.read()
-	if text == r.text {
+// choose returns the configuration for the next connection, and whether it is on trial. A tool that
+// is stuck draws one, because a fixed order could fall into step with a balancer.
+func (r *renewal) choose(first *tls.Config) (config *tls.Config, onTrial bool) {
+	current := r.current(first)
+	if r == nil {
+		return current, false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.refusals < stuckAfter || r.latest == nil {
+		return current, false
+	}
+	configs := []*tls.Config{first, r.latest}
+	if current != first && current != r.latest {
+		configs = append(configs, current)
+	}
+	return configs[rand.IntN(len(configs))], true
+}
+
+// record takes the result of a connection with config. An outage counts neither way.
+func (r *renewal) record(first, config *tls.Config, err error) {
+	if r == nil {
 		return
 	}
-	now, err := r.load(first)
-	if err != nil { // as while only one file of a pair is replaced
-		return
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case err == nil:
+		r.working = config
+		r.refusals = 0
+	case isRefusal(err):
+		r.refusals++
+		if r.refusals >= stuckAfter && !r.reading {
+			r.reading = true
+			go r.reload(first)
+		}
 	}
-	if r.current() != nil || leaf(now).Subject.CommonName == leaf(first).Subject.CommonName {
-		r.latest.Store(now)
+}
+
+// reload sets latest. It leaves out files that do not parse, as while half of a pair is replaced, and
+// a certificate with another name, which could log in a user who lacks permissions.
+func (r *renewal) reload(first *tls.Config) {
+	var now *tls.Config
+	if text := r.read(); text != r.text {
+		if config, err := r.load(); err == nil && commonName(config) == commonName(first) {
+			now = config
+			r.text = text
+		}
 	}
-	r.text = text
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reading = false
+	if now != nil {
+		r.latest = now
+	}
 }
 
 func (r *renewal) read() (text string) {
@@ -119,40 +120,19 @@ func (r *renewal) read() (text string) {
 	return text
 }
 
-// mayPass reports whether err is an alert during a renewal, when the servers behind one address can
-// differ.
-func (r *renewal) mayPass(err error) bool {
-	return r.current() != nil && isAlert(err)
-}
-
-// leaf returns the certificate that config shows. It is empty if there is none.
-func leaf(config *tls.Config) *x509.Certificate {
+// commonName returns the name of the certificate that config shows, if there is one.
+func commonName(config *tls.Config) string {
 	if len(config.Certificates) == 0 || config.Certificates[0].Leaf == nil {
-		return new(x509.Certificate)
+		return ""
 	}
-	return config.Certificates[0].Leaf
+	return config.Certificates[0].Leaf.Subject.CommonName
 }
 
-func renewsPair(now, first *tls.Config) bool {
-	return leaf(first).Raw != nil &&
-		!slices.EqualFunc(now.Certificates[0].Certificate, first.Certificates[0].Certificate, bytes.Equal)
-}
-
-// isRefusal reports whether either side has refused the other's certificate, so other files may
-// help. They cannot if config uses the system's authorities, which a process reads once.
-func isRefusal(err error, config *tls.Config) bool {
+// isRefusal reports whether either side has refused the other's certificate.
+func isRefusal(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
+		return true
+	}
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return untrusted && config.RootCAs != nil || errors.Is(err, errOtherCertificate) || isAlert(err)
-}
-
-func isAlert(err error) bool {
-	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "remote error"
-}
-
-// hungUp reports whether the server ended c after the handshake, which is how some proxies refuse a
-// pair. One that limits the rate of connections hangs up earlier, and must get no more tries.
-func (c *Conn) hungUp() bool {
-	hangUps := []error{errHungUp, io.EOF, syscall.ECONNRESET, syscall.EPIPE}
-	return c.raw != nil && slices.ContainsFunc(hangUps, func(e error) bool { return errors.Is(c.failed, e) })
+	return untrusted || errors.Is(err, errOtherCertificate)
 }

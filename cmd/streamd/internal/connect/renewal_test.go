@@ -55,7 +55,6 @@ type renewedTool struct {
 	onFirst, onRenewed atomic.Int64 // verdicts
 	renewedShown       atomic.Int64
 	connections        atomic.Int64
-	limited            atomic.Bool // the server hangs up before the handshake
 	first              *x509.Certificate
 }
 
@@ -85,7 +84,6 @@ func newRenewedTool(t *testing.T, firstIssued time.Time) *renewedTool {
 	if tool.Endpoint, err = login.Endpoint(listener.Addr().String(), ""); err != nil {
 		t.Fatal(err)
 	}
-	tool.renewal.timeout = time.Hour
 	savePair(t, dir, time.Now())
 	return tool
 }
@@ -100,10 +98,6 @@ func (r *renewedTool) judge(state tls.ConnectionState) verdict {
 func (r *renewedTool) serve(listener net.Listener) {
 	for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 		r.connections.Add(1)
-		if r.limited.Load() {
-			_ = conn.Close()
-			continue
-		}
 		_, err := conn.Read(make([]byte, 64))
 		if err == nil && r.judge(conn.(*tls.Conn).ConnectionState()) == answers {
 			_, _ = conn.Write([]byte("+PONG\r\n"))
@@ -112,202 +106,146 @@ func (r *renewedTool) serve(listener net.Listener) {
 	}
 }
 
-// connect makes a connection that no search for a leader has prepared.
+// connect makes one connection, and waits for the read of the files that it may begin.
 func (r *renewedTool) connect(onFirst, onRenewed verdict) error {
+	err := r.probe(onFirst, onRenewed)
+	for r.isReading() {
+		time.Sleep(time.Millisecond)
+	}
+	return err
+}
+
+func (r *renewedTool) probe(onFirst, onRenewed verdict) error {
 	r.onFirst.Store(int64(onFirst))
 	r.onRenewed.Store(int64(onRenewed))
 	c := r.Conn(context.Background(), r.Addr)
 	defer c.Close()
-	return c.Connect()
+	return c.Probe()
 }
 
-func TestEachConnectionChoosesItsPair(t *testing.T) {
-	valid := newRenewedTool(t, time.Now())
-	expired := newRenewedTool(t, time.Now().AddDate(-30, 0, 0))
-	cases := []struct {
-		name               string
-		tool               *renewedTool
-		onFirst, onRenewed verdict
-		want               verdict
-		showsRenewed       bool
-	}{
-		{"only the renewed pair is admitted", valid, alerts, answers, answers, true},
-		{"both are admitted", valid, answers, answers, answers, false},
-		{"neither is admitted", valid, alerts, alerts, alerts, true},
-		{"the renewed pair is early", valid, answers, alerts, answers, false},
-		{"a proxy hangs up on the first pair", valid, hangsUp, answers, answers, true},
-		{"an outage behind a proxy", valid, hangsUp, hangsUp, hangsUp, true},
-		{"an outage after the refusal", valid, alerts, hangsUp, hangsUp, true},
-		{"an expired pair is refused", expired, alerts, answers, answers, true},
-		{"a proxy admits an expired pair", expired, answers, alerts, answers, false},
+func (r *renewedTool) isReading() bool {
+	r.renewal.mu.Lock()
+	defer r.renewal.mu.Unlock()
+	return r.renewal.reading
+}
+
+// getsThrough tries as a tool does, often enough for any luck.
+func (r *renewedTool) getsThrough(onFirst, onRenewed verdict) bool {
+	for range 100 {
+		if r.connect(onFirst, onRenewed) == nil {
+			return true
+		}
 	}
-	if err := errors.Join(valid.connect(alerts, answers), expired.connect(alerts, answers)); err != nil {
-		t.Fatal(err)
-	}
-	for range 10 { // the number of tries is random
-		for _, c := range cases {
-			err := c.tool.connect(c.onFirst, c.onRenewed)
-			got := answers
-			if isAlert(err) {
-				got = alerts
-			} else if err != nil {
-				got = hangsUp
+	return false
+}
+
+func TestAToolKeepsItsFilesUntilItIsStuck(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	for range 3 {
+		for range stuckAfter - 1 {
+			if err := tool.connect(alerts, answers); !isRefusal(err) {
+				t.Fatalf("the error is %v", err)
 			}
-			if shown := c.tool.renewedShown.Swap(0) > 0; got != c.want || shown != c.showsRenewed {
-				t.Fatalf("%s: the error is %v, and the renewed pair was shown: %t", c.name, err, shown)
+		}
+		if tool.getsThrough(hangsUp, answers) || tool.connect(answers, answers) != nil {
+			t.Fatal("an outage has changed the files")
+		}
+	}
+	if n := tool.renewedShown.Load(); n != 0 {
+		t.Errorf("the renewed pair was shown %d times", n)
+	}
+}
+
+func TestAStuckToolSettlesOnTheFilesThatWork(t *testing.T) {
+	tool := newRenewedTool(t, time.Now().AddDate(-30, 0, 0))
+	for _, step := range []struct {
+		name               string
+		before             bool // a time in which all is refused
+		onFirst, onRenewed verdict
+	}{
+		{"the server recovers, and would hang up on the early pair", true, answers, hangsUp},
+		{"a renewal", false, alerts, answers},
+		{"the server alone is rolled back", false, answers, alerts},
+		{"a proxy hangs up on the old pair", true, hangsUp, answers},
+	} {
+		if step.before && tool.getsThrough(alerts, alerts) || !tool.getsThrough(step.onFirst, step.onRenewed) {
+			t.Fatalf("%s: the tool does not follow", step.name)
+		}
+		for range 10 {
+			if err := tool.connect(step.onFirst, step.onRenewed); err != nil {
+				t.Fatalf("%s: %v", step.name, err)
 			}
 		}
 	}
 }
 
-// A proxy that limits the rate of connections hangs up, so more tries would keep a worker out.
-func TestAHangUpBeforeTheHandshakeCostsOneConnection(t *testing.T) {
-	for name, issued := range map[string]time.Time{"valid": time.Now(), "expired": time.Now().AddDate(-30, 0, 0)} {
-		tool := newRenewedTool(t, issued)
-		if err := tool.connect(alerts, answers); err != nil {
+// A proxy that limits the rate of connections would keep a worker out that made more of them.
+func TestEachTryIsOneConnection(t *testing.T) {
+	tool := newRenewedTool(t, time.Now().AddDate(-30, 0, 0))
+	if tool.getsThrough(alerts, alerts) || tool.getsThrough(hangsUp, hangsUp) {
+		t.Fatal("a connection was made")
+	}
+	if n := tool.connections.Load(); n != 200 {
+		t.Errorf("%d connections", n)
+	}
+}
+
+// A refusal of a worker's own connection ends it.
+func TestDialTriesNoNewFiles(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	if tool.getsThrough(alerts, alerts) {
+		t.Fatal("a connection was made")
+	}
+	tool.onFirst.Store(int64(answers))
+	for range 20 {
+		conn, err := tool.Dial(t.Context(), tool.Addr)
+		if err != nil {
 			t.Fatal(err)
 		}
-		tool.limited.Store(true)
-		tool.connections.Store(0)
-		_, err := tool.Dial(t.Context(), tool.Addr)
-		if n := tool.connections.Load(); err == nil || n != 1 {
-			t.Errorf("%s pair: %d connections, and the error is %v", name, n, err)
-		}
+		_ = conn.Close()
 	}
 }
 
-// The files may be ahead of the server by a second renewal.
-func TestAnOutageKeepsTheRenewedPair(t *testing.T) {
-	tool := newRenewedTool(t, time.Now())
-	if err := tool.connect(alerts, answers); err != nil {
-		t.Fatal(err)
-	}
-	known := tool.renewal.current()
-	savePair(t, filepath.Dir(tool.Login.Cert), time.Now())
-	if err := tool.connect(alerts, hangsUp); err == nil || tool.renewal.current() != known {
-		t.Errorf("the files were read, or the connection did not fail: %v", err)
-	}
-}
-
-// A worker searches for the leader again after any error but a TLS refusal.
-func TestDialHidesRefusalsDuringARenewal(t *testing.T) {
-	tool := newRenewedTool(t, time.Now())
-	_, err := tool.Dial(context.Background(), tool.Addr)
-	if err == nil || isAlert(err) || !strings.Contains(err.Error(), "bad certificate") {
-		t.Errorf("the error is %#v", err)
-	}
-}
-
-// Only a restart brings the system's new authorities, so this error must still end a worker.
-func TestDialShowsAnUnknownAuthorityDuringARenewal(t *testing.T) {
-	tool := newRenewedTool(t, time.Now())
-	if err := tool.connect(alerts, answers); err != nil {
-		t.Fatal(err)
-	}
-	tool.TLSConfig.InsecureSkipVerify = false
-	tool.renewal.current().InsecureSkipVerify = false
-	tool.connections.Store(0)
-	_, err := tool.Dial(t.Context(), tool.Addr)
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	if n := tool.connections.Load(); !untrusted || n != 1 {
-		t.Errorf("%d connections, and the error is %#v", n, err)
-	}
-}
-
-// A system's bundle of authorities takes milliseconds to parse, and a tool retries all through an outage.
+// A system's bundle of authorities takes milliseconds to parse, and a tool retries without end.
 func TestUnchangedFilesAreParsedOnce(t *testing.T) {
 	tool := newRenewedTool(t, time.Now())
 	loads := 0
 	load := tool.renewal.load
-	tool.renewal.load = func(first *tls.Config) (*tls.Config, error) {
+	tool.renewal.load = func() (*tls.Config, error) {
 		loads++
-		return load(first)
+		return load()
 	}
-	for range 5 {
-		if err := tool.connect(alerts, alerts); !isAlert(err) {
-			t.Fatalf("the error is %v", err)
-		}
-	}
-	if loads != 1 {
-		t.Errorf("the files were parsed %d times", loads)
+	if tool.getsThrough(alerts, alerts) || loads != 1 {
+		t.Errorf("a connection was made, or the files were parsed %d times", loads)
 	}
 }
 
-// Even a short wait for a slow file system can make a heartbeat late.
-func TestOnlyARefusalReadsTheFiles(t *testing.T) {
+func TestNoConnectionWaitsForFilesThatHang(t *testing.T) {
 	tool := newRenewedTool(t, time.Now())
-	tool.renewal.load = func(*tls.Config) (*tls.Config, error) {
-		t.Error("the files were read")
-		return nil, os.ErrNotExist
-	}
-	if err := tool.connect(answers, alerts); err != nil {
-		t.Error(err)
-	}
-	tool.onFirst.Store(int64(hangsUp))
-	if _, err := tool.Dial(t.Context(), tool.Addr); err == nil || isAlert(err) {
-		t.Errorf("the error of an outage is %v", err)
-	}
-}
-
-// A worker needs several connections in a row to send a heartbeat, so their waits must not add up.
-func TestConnectionsShareOneWaitForFilesThatHang(t *testing.T) {
-	tool := newRenewedTool(t, time.Now())
-	tool.renewal.load = func(*tls.Config) (*tls.Config, error) {
+	tool.renewal.load = func() (*tls.Config, error) {
 		<-t.Context().Done()
 		return nil, t.Context().Err()
 	}
-	for _, timeout := range []time.Duration{time.Millisecond, time.Hour} {
-		tool.renewal.timeout = timeout
-		done := make(chan error, 1)
-		go func() { done <- tool.connect(alerts, answers) }()
-		select {
-		case err := <-done:
-			if !isAlert(err) {
-				t.Fatalf("the error is %v", err)
-			}
-		case <-time.After(time.Minute):
-			t.Fatal("a connection waits for a read that is already late")
+	for range 2 * stuckAfter {
+		if err := tool.probe(alerts, answers); !isRefusal(err) {
+			t.Fatalf("the error is %v", err)
 		}
 	}
-}
-
-// loadOtherName makes the tool's files seem to have changed to a certificate with another name.
-func (r *renewedTool) loadOtherName(t *testing.T) {
-	pair := savePair(t, filepath.Dir(r.Login.Cert), time.Now())
-	pair.Leaf = &x509.Certificate{Subject: pkix.Name{CommonName: "other"}}
-	r.renewal.load = func(first *tls.Config) (*tls.Config, error) {
-		now := first.Clone()
-		now.Certificates = []tls.Certificate{pair}
-		now.GetClientCertificate = nil
-		return now, nil
-	}
-}
-
-// New authorities without the new pair would turn a wait for a trusted server into a refusal.
-func TestFilesWithAnotherNameBeginNoRenewal(t *testing.T) {
-	tool := newRenewedTool(t, time.Now())
-	tool.loadOtherName(t)
-	tool.onRenewed.Store(int64(answers))
-	if _, err := tool.Dial(t.Context(), tool.Addr); !isAlert(err) {
-		t.Errorf("the error is %#v, which ends no worker", err)
-	}
-	if tool.renewal.current() != nil {
-		t.Error("the files are in use")
-	}
-}
-
-// The files of the start have been refused already, so there is no way back.
-func TestARenewalCanEndWithAnotherName(t *testing.T) {
-	tool := newRenewedTool(t, time.Now())
-	if err := tool.connect(alerts, answers); err != nil {
-		t.Fatal(err)
-	}
-	tool.loadOtherName(t)
-	if err := tool.connect(alerts, alerts); !isAlert(err) {
-		t.Fatalf("the error is %v", err)
-	}
-	if err := tool.connect(alerts, answers); err != nil {
+	if err := tool.probe(answers, answers); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestFilesWithAnotherNameAreNotUsed(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	load := tool.renewal.load
+	tool.renewal.load = func() (*tls.Config, error) {
+		config, err := load()
+		config.Certificates[0].Leaf = &x509.Certificate{Subject: pkix.Name{CommonName: "other"}}
+		return config, err
+	}
+	if tool.getsThrough(alerts, answers) {
+		t.Error("the files are in use")
 	}
 }
 
