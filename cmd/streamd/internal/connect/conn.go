@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -48,12 +49,18 @@ func (e Endpoint) Conn(ctx context.Context, addr string) *Conn {
 }
 
 // Dial returns a connection that is logged in, has answered once, and outlives ctx. It tries no new
-// TLS files, because a worker takes a refusal for final.
+// TLS files, because a worker takes a refusal for final. A refusal of renewed files looks like an
+// outage, since the first ones may work again.
 func (e Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	e.TLSConfig = e.renewal.current(e.TLSConfig)
+	first := e.TLSConfig
+	e.TLSConfig = e.renewal.current(first)
 	e.renewal = nil
 	c := e.Conn(ctx, addr)
-	if err := c.Probe(); err != nil || !c.forget() {
+	err := c.Probe()
+	if e.TLSConfig != first && isRefusal(err) {
+		return nil, errors.New(err.Error())
+	}
+	if err != nil || !c.forget() {
 		return nil, cmp.Or(err, context.Cause(ctx))
 	}
 	return c.raw, nil

@@ -14,9 +14,9 @@ import (
 // stuckAfter is a number of refusals in a row that a balancer with some good servers rarely gives.
 const stuckAfter = 12
 
-// renewal lets a tool that is stuck with its TLS files try those that are on disk now. Until then it
-// changes nothing, because files can be replaced before a server is ready for them. It never adds a
-// connection, and none waits for the files. A nil renewal keeps the files of the start.
+// renewal lets a tool that is stuck with its TLS files try those that are on disk now. Until then
+// it changes nothing, because files can be replaced before a server is ready for them. It never
+// adds a connection, and none waits for the files. A nil renewal keeps the files of the start.
 type renewal struct {
 	files []string // "" stands for none
 	load  func() (*tls.Config, error)
@@ -25,6 +25,7 @@ type renewal struct {
 	working  *tls.Config // of the last connection that was made; nil before one
 	latest   *tls.Config // of the changed files; nil without any
 	refusals int         // since the last connection that was made
+	failed   bool        // the last connection, for any reason
 	reading  bool
 	text     string // of the files that were parsed last; it belongs to the read in progress
 }
@@ -56,7 +57,8 @@ func (r *renewal) current(first *tls.Config) *tls.Config {
 }
 
 // choose returns the configuration for the next connection, and whether it is on trial. A tool that
-// is stuck draws one, because a fixed order could fall into step with a balancer.
+// has left its first files tries them again after any failure, because a rollback can look like an
+// outage. It draws, because a fixed order could fall into step with a balancer.
 func (r *renewal) choose(first *tls.Config) (config *tls.Config, onTrial bool) {
 	current := r.current(first)
 	if r == nil {
@@ -64,23 +66,24 @@ func (r *renewal) choose(first *tls.Config) (config *tls.Config, onTrial bool) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.refusals < stuckAfter || r.latest == nil {
-		return current, false
+	configs := []*tls.Config{current}
+	if r.failed && current != first {
+		configs = append(configs, first)
 	}
-	configs := []*tls.Config{first, r.latest}
-	if current != first && current != r.latest {
-		configs = append(configs, current)
+	if r.refusals >= stuckAfter && r.latest != nil && r.latest != current {
+		configs = append(configs, r.latest)
 	}
-	return configs[rand.IntN(len(configs))], true
+	return configs[rand.IntN(len(configs))], len(configs) > 1
 }
 
-// record takes the result of a connection with config. An outage counts neither way.
+// record takes the result of a connection with config. An outage leaves the refusals as they are.
 func (r *renewal) record(first, config *tls.Config, err error) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.failed = err != nil
 	switch {
 	case err == nil:
 		r.working = config
@@ -94,8 +97,8 @@ func (r *renewal) record(first, config *tls.Config, err error) {
 	}
 }
 
-// reload sets latest. It leaves out files that do not parse, as while half of a pair is replaced, and
-// a certificate with another name, which could log in a user who lacks permissions.
+// reload sets latest. It leaves out files that do not parse, as while half of a pair is replaced,
+// and a certificate with another name, which could log in a user who lacks permissions.
 func (r *renewal) reload(first *tls.Config) {
 	var now *tls.Config
 	if text := r.read(); text != r.text {

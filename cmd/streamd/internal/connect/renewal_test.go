@@ -167,6 +167,7 @@ func TestAStuckToolSettlesOnTheFilesThatWork(t *testing.T) {
 		{"a renewal", false, alerts, answers},
 		{"the server alone is rolled back", false, answers, alerts},
 		{"a proxy hangs up on the old pair", true, hangsUp, answers},
+		{"that proxy is rolled back", false, answers, hangsUp},
 	} {
 		if step.before && tool.getsThrough(alerts, alerts) || !tool.getsThrough(step.onFirst, step.onRenewed) {
 			t.Fatalf("%s: the tool does not follow", step.name)
@@ -203,6 +204,18 @@ func TestDialTriesNoNewFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = conn.Close()
+	}
+}
+
+// With its first files the worker would be waiting, and would go on after a rollback.
+func TestARefusalOfRenewedFilesEndsNoWorker(t *testing.T) {
+	tool := newRenewedTool(t, time.Now())
+	if !tool.getsThrough(alerts, answers) {
+		t.Fatal("no connection was made")
+	}
+	tool.onRenewed.Store(int64(alerts))
+	if _, err := tool.Dial(t.Context(), tool.Addr); err == nil || isRefusal(err) {
+		t.Errorf("the error is %#v", err)
 	}
 }
 
