@@ -134,8 +134,12 @@ func (s *fastFailover) hear(from string, theirs, mine *absence) {
 	if v := s.of[mine.Group]; v != nil && v.term > mine.Term {
 		return
 	}
+	said := s.record(mine).said
+	if !theirs.Gone && !said[from].at.Before(mine.at) {
+		return // what the voter has said since the question may have overtaken this answer
+	}
 	theirs.at = time.Now()
-	s.record(mine).said[from] = *theirs
+	said[from] = *theirs
 	kick(s.kick)
 }
 

@@ -1,6 +1,9 @@
 package cluster
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // TestHeir: the leader is replaced only if a majority of all voters say that it is gone. Among
 // these voters, the one with the newest log is its successor.
@@ -59,5 +62,27 @@ func TestLateWords(t *testing.T) {
 	}
 	if s.leaderIsDown(1, "a", 5) {
 		t.Error("one voice is a majority")
+	}
+}
+
+// TestOvertakenAnswer: a voter answers that the leader is there, and then reports it gone. The
+// report counts although it arrives first. The answer to a later question takes it back.
+func TestOvertakenAnswer(t *testing.T) {
+	var s fastFailover
+	s.init()
+	said := func(gone bool, at time.Time) *absence {
+		return &absence{Group: 1, Leader: "a", Term: 5, Gone: gone, at: at}
+	}
+	question := said(true, time.Now())
+	s.hear("b", said(true, time.Time{}), question)
+	s.hear("b", said(false, time.Time{}), question)
+	if !s.of[1].said["b"].Gone {
+		t.Error("the older answer has replaced the report")
+	}
+
+	question = said(true, time.Now().Add(time.Second))
+	s.hear("b", said(false, time.Time{}), question)
+	if s.of[1].said["b"].Gone {
+		t.Error("the report has outlived a newer answer")
 	}
 }
