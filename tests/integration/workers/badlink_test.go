@@ -22,17 +22,12 @@ type badLink struct {
 }
 
 func startBadLink(t *testing.T, serverAddr string, perByte time.Duration) *badLink {
-	return startRoutedLink(t, func() string { return serverAddr }, perByte)
-}
-
-// startRoutedLink asks route for the server of each connection.
-func startRoutedLink(t *testing.T, route func() string, perByte time.Duration) *badLink {
 	listener := kit.Must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
 	t.Cleanup(func() { _ = listener.Close() })
 	l := &badLink{addr: listener.Addr().String(), perByte: perByte}
 	go func() {
 		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			server, err := net.Dial("tcp", route())
+			server, err := net.Dial("tcp", serverAddr)
 			if err != nil {
 				_ = client.Close()
 				continue

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -22,8 +21,6 @@ type Endpoint struct {
 	Login     Login       // the flags as they were given
 	// Transport replaces the dialer of package net, if it is set.
 	Transport func(ctx context.Context, network, addr string) (net.Conn, error)
-
-	renewal *renewal // nil: the files of TLSConfig cannot be read again
 }
 
 // Conn talks RESP2 to one server. It connects at its first request, and never again by itself, so
@@ -48,19 +45,10 @@ func (e Endpoint) Conn(ctx context.Context, addr string) *Conn {
 	return &Conn{Addr: addr, endpoint: e, ctx: ctx}
 }
 
-// Dial returns a connection that is logged in, has answered once, and outlives ctx. It tries no new
-// TLS files, because a worker takes a refusal for final. A refusal of renewed files looks like an
-// outage, since the first ones may work again.
+// Dial returns a connection that is logged in, has answered once, and outlives ctx.
 func (e Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	first := e.TLSConfig
-	e.TLSConfig = e.renewal.current(first)
-	e.renewal = nil
 	c := e.Conn(ctx, addr)
-	err := c.Probe()
-	if e.TLSConfig != first && isRefusal(err) {
-		return nil, errors.New(err.Error())
-	}
-	if err != nil || !c.forget() {
+	if err := c.Probe(); err != nil || !c.forget() {
 		return nil, cmp.Or(err, context.Cause(ctx))
 	}
 	return c.raw, nil
@@ -108,16 +96,7 @@ func (c *Conn) open(timeout time.Duration, ping bool) error {
 	if c.raw != nil || c.failed != nil {
 		return c.failed
 	}
-	first, r := c.endpoint.TLSConfig, c.endpoint.renewal
-	config, onTrial := r.choose(first)
-	err := c.openWith(config, timeout, ping || onTrial) // TLS 1.3 refuses only after the handshake
-	r.record(first, config, err)
-	return err
-}
-
-// openWith is open with one TLS configuration. nil means no TLS.
-func (c *Conn) openWith(config *tls.Config, timeout time.Duration, ping bool) error {
-	raw, err := c.endpoint.dial(c.ctx, c.Addr, config, min(cmp.Or(timeout, dialTimeout), dialTimeout))
+	raw, err := c.endpoint.dial(c.ctx, c.Addr, min(cmp.Or(timeout, dialTimeout), dialTimeout))
 	if err != nil {
 		c.failed = UnreachableError{lostError{err}}
 		return c.failed
@@ -135,7 +114,7 @@ func (c *Conn) openWith(config *tls.Config, timeout time.Duration, ping bool) er
 	return c.failed
 }
 
-func (e Endpoint) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
+func (e Endpoint) dial(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, done := context.WithTimeout(ctx, timeout)
 	defer done()
 	if addr != e.Addr { // only the user can name a socket
@@ -145,10 +124,10 @@ func (e Endpoint) dial(ctx context.Context, addr string, config *tls.Config, tim
 		e.Transport = new(net.Dialer).DialContext
 	}
 	conn, err := e.Transport(ctx, cmp.Or(e.Network, "tcp"), addr)
-	if err != nil || config == nil {
+	if err != nil || e.TLSConfig == nil {
 		return conn, err
 	}
-	config = config.Clone()
+	config := e.TLSConfig.Clone()
 	host, _, _ := net.SplitHostPort(addr) // "" for a socket
 	config.ServerName = cmp.Or(config.ServerName, host)
 	secure := tls.Client(conn, config)

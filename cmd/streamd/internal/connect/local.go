@@ -56,9 +56,6 @@ func (e *Endpoint) findLocal(file string) error {
 	case port == 0 && st.TLSPort() != 0:
 		port = st.TLSPort()
 		if e.TLSConfig == nil {
-			o := st.TLS()
-			load := func() (*tls.Config, error) { return ownTLS(st) }
-			e.renewal = newRenewal(load, o.Cert, o.Key, o.ClientCert, o.ClientKey)
 			e.TLSConfig, err = ownTLS(st)
 		}
 	case port == 0:
@@ -84,8 +81,6 @@ func reachable(bind []string) string {
 	}
 }
 
-var errOtherCertificate = errors.New("the server's certificate differs from the one in tls-cert-file")
-
 // ownTLS returns the TLS configuration for connecting to a server whose certificate is in the
 // settings. The server must present exactly that certificate. The names in it are not checked.
 func ownTLS(st *settings.Settings) (*tls.Config, error) {
@@ -98,7 +93,7 @@ func ownTLS(st *settings.Settings) (*tls.Config, error) {
 		if bytes.Equal(state.PeerCertificates[0].Raw, store.Server().Certificates[0].Certificate[0]) {
 			return nil
 		}
-		return errOtherCertificate
+		return errors.New("the server's certificate differs from the one in tls-cert-file")
 	}
 	return config, nil
 }

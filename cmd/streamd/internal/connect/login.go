@@ -49,9 +49,6 @@ func (l Login) Endpoint(addr, file string) (e Endpoint, err error) {
 	if e.User != "" && e.Password == "" {
 		return e, cli.Usagef("--%suser needs --%[1]spassword, or %s", l.FlagPrefix, l.Variable())
 	}
-	if e.Login.TLS {
-		e.renewal = newRenewal(e.Login.tlsConfig, l.CACert, l.Cert, l.Key)
-	}
 	if e.TLSConfig, err = e.Login.tlsConfig(); err == nil && addr == "" {
 		err = e.findLocal(file)
 	}
@@ -88,20 +85,18 @@ func (l Login) tlsConfig() (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--cert and --key: %w", err)
 	}
-	c.Certificates = []tls.Certificate{pair}
 	// Send the certificate regardless of which authorities the server accepts. Otherwise the server
 	// would only report a missing certificate.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	return c, nil
 }
 
-const maxPEMBytes = 4 << 20
-
 // ReadPEM returns the contents of the files that are given.
 func (l Login) ReadPEM() (authority, cert, key []byte, err error) {
+	const maxBytes = 4 << 20
 	read := func(file string) (text []byte) {
 		if file != "" && err == nil {
-			text, err = textfile.ReadPEM(file, maxPEMBytes)
+			text, err = textfile.ReadPEM(file, maxBytes)
 		}
 		return text
 	}

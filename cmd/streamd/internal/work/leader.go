@@ -30,9 +30,7 @@ func newLeaderClient(finder *connect.Client, group string) *leaderClient {
 		Addr:     o.Addr,
 		DB:       o.DB,
 		Protocol: 2,
-		Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return o.Dial(ctx, *c.leader.Load())
-		},
+		Dialer:   func(ctx context.Context, _, _ string) (net.Conn, error) { return o.Dial(ctx, *c.leader.Load()) },
 	})
 	return c
 }
