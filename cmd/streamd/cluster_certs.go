@@ -41,7 +41,8 @@ node's certificate has the URI streamd://CLUSTER/NODE among its alternative name
 			}
 			if want.Renew {
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "Renewed in %s. Copy each .crt with its .key over the old files; "+
-					"servers need no restart. Their ca.crt must contain the one in this directory.\n", dir)
+					"servers need no restart. Their ca.crt must contain the one in this directory.\n"+
+					"Restart the workers and other tools that use these files.\n", dir)
 				return err
 			}
 			printCertUsage(&want, cmd.OutOrStdout(), dir)
