@@ -13,11 +13,12 @@ const (
 	orphanWait = time.Second
 	orphanPage = 1000
 	// A message that the network cannot carry would be read first for ever, and block all others.
-	// So it is given back until its losses weigh maxWeight. Such a network falls silent, whereas a
-	// connection that is cut says little about the message.
-	maxWeight     = 3 * silenceWeight
-	silenceWeight = 10
-	cutWeight     = 1
+	// Such a network falls silent, so the message is given back only after maxSilences silences.
+	maxSilences = 3
+	// A connection that is cut says little about the message, and never costs an attempt. After
+	// maxCuts the message lets the others pass, for cutDelay longer each time.
+	maxCuts  = 30
+	cutDelay = 5 * time.Second
 	// Messages that went to other workers stay in orphans.losses until it has this size.
 	maxLosses = 10_000
 )
@@ -29,21 +30,23 @@ type orphans struct {
 
 	// mu guards the fields below. A refill holds it, so that no search takes its messages for orphans.
 	mu       sync.Mutex
-	failedAt time.Time        // of the last read that failed; zero: no search is owed
-	searched bool             // once since then
-	weight   int              // of that failure
-	losses   map[streamID]int // the weight of each message's lost replies since it last arrived
-	singles  int              // reads that take one message, so that a large one does not take the others with it
+	failedAt time.Time         // of the last read that failed; zero: no search is owed
+	searched bool              // once since then
+	silent   bool              // that read timed out
+	losses   map[streamID]loss // the lost replies of each message since it last arrived
+	singles  int               // reads that take one message, so that a large one does not take the others with it
 }
 
 type streamID struct{ stream, id string }
+
+type loss struct{ silences, cuts int }
 
 // noteRead notes the result of a read. The caller holds mu.
 func (o *orphans) noteRead(reply any, err error) {
 	if err != nil && o.w.retryable(err) {
 		o.failedAt = time.Now()
 		o.searched = false
-		o.weight = weightOf(err)
+		o.silent = isSilence(err)
 	}
 	if err == nil && o.singles > 0 {
 		o.singles--
@@ -60,12 +63,9 @@ func (o *orphans) noteRead(reply any, err error) {
 	}
 }
 
-func weightOf(err error) int {
+func isSilence(err error) bool {
 	var failure net.Error
-	if errors.As(err, &failure) && failure.Timeout() {
-		return silenceWeight
-	}
-	return cutWeight
+	return errors.As(err, &failure) && failure.Timeout()
 }
 
 // beginRefill takes mu, and reports whether it did. While a search is owed, only the reader reads.
@@ -120,7 +120,7 @@ func (o *orphans) search(ctx context.Context, l *link) error {
 		return nil
 	}
 	if o.losses == nil || len(o.losses) > maxLosses {
-		o.losses = map[streamID]int{}
+		o.losses = map[streamID]loss{}
 	}
 	known := map[string]bool{} // all messages of a read share its receipt
 	for _, d := range o.w.slots.all() {
@@ -144,7 +144,7 @@ func (o *orphans) search(ctx context.Context, l *link) error {
 // giveBack ends the worker's deliveries in one stream whose receipts are not known. A waiting retry
 // has no receipt, and IDLE leaves out those that are not due.
 func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[string]bool) error {
-	var found []*delivery
+	found := map[time.Duration][]*delivery{} // by their delay
 	for start, more := "-", true; more; {
 		reply, err := l.once(ctx, "xpending", s.stream, s.group, "IDLE", 1,
 			start, "+", orphanPage, o.w.consumer, "WITHRECEIPTS")
@@ -159,33 +159,57 @@ func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[st
 			id, receipt := as[string](parts[0]), as[string](parts[4])
 			start = "(" + id
 			if receipt != "" && !known[receipt] && o.mayGiveBack(s, id) {
-				found = append(found, &delivery{source: s, id: id, receipt: receipt})
+				delay := o.delayOf(s, id)
+				found[delay] = append(found[delay], &delivery{source: s, id: id, receipt: receipt})
 			}
 		}
 	}
-	if len(found) == 0 {
-		return nil
-	}
-	if _, err := l.once(ctx, deliveryCommand(giveBack, found)...); err != nil {
-		return err
-	}
-	for _, d := range found {
-		key := streamID{s.stream, d.id}
-		if o.losses[key] > 0 {
-			o.singles++
+	for delay, batch := range found {
+		command := deliveryCommand(giveBack, batch)
+		if delay > 0 {
+			command = append(command, "DELAY", formatDuration(delay))
 		}
-		o.losses[key] = min(o.losses[key]+o.weight, maxWeight)
+		if _, err := l.once(ctx, command...); err != nil {
+			return err
+		}
+		for _, d := range batch {
+			o.countLoss(s, d.id)
+		}
+		s.log.Info("gave back messages whose reply was lost", "count", len(batch))
 	}
-	s.log.Info("gave back messages whose reply was lost", "count", len(found))
 	return nil
 }
 
-// mayGiveBack reports whether a message is within maxWeight, and warns once if it is not.
+// mayGiveBack reports whether a message is within maxSilences, and warns once if it is not.
 func (o *orphans) mayGiveBack(s *source, id string) bool {
 	key := streamID{s.stream, id}
-	if o.losses[key] == maxWeight {
-		o.losses[key]++
+	lost := o.losses[key]
+	if o.silent && lost.silences == maxSilences {
+		lost.silences++
+		o.losses[key] = lost
 		s.log.Warn("message never arrives, and is left to VISIBILITY", "id", id)
 	}
-	return o.losses[key] < maxWeight
+	return lost.silences <= maxSilences
+}
+
+func (o *orphans) delayOf(s *source, id string) time.Duration {
+	beyond := o.losses[streamID{s.stream, id}].cuts + 1 - maxCuts
+	return time.Duration(max(beyond, 0)) * cutDelay
+}
+
+func (o *orphans) countLoss(s *source, id string) {
+	key := streamID{s.stream, id}
+	lost, again := o.losses[key]
+	if again {
+		o.singles++
+	}
+	if o.silent {
+		lost.silences++
+	} else {
+		lost.cuts++
+		if lost.cuts == maxCuts+1 {
+			s.log.Warn("message never arrives, and is postponed", "id", id)
+		}
+	}
+	o.losses[key] = lost
 }

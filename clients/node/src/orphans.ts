@@ -8,15 +8,23 @@ import type { Command } from "./values";
 const PAGE = 1000;
 const MAXCOUNT_AT = 5; // the index of the count in a read
 const RECHECK_MS = 1000; // by then a broken read is no longer blocked at the server
-// A message that the network cannot carry would be read first for ever, and block all others. So it is given back until
-// its losses weigh MAX_WEIGHT. Such a network falls silent, whereas a connection that is cut says little about it.
-const CUT_WEIGHT = 1;
-const SILENCE_WEIGHT = 10;
-const MAX_WEIGHT = 3 * SILENCE_WEIGHT;
+// A message that the network cannot carry would be read first for ever, and block all others. Such a network falls
+// silent, so the message is given back only after MAX_SILENCES silences.
+const MAX_SILENCES = 3;
+// A connection that is cut says little about the message, and never costs an attempt. After MAX_CUTS the message lets
+// the others pass, for CUT_DELAY_MS longer each time.
+const MAX_CUTS = 30;
+const CUT_DELAY_MS = 5000;
 const MAX_LOSSES = 10_000; // messages that went to other workers stay in the map until it has this size
 
 /** A waiting retry has no receipt. */
 type Row = [id: Buffer, consumer: Buffer, idle: number, deliveries: number, receipt?: Buffer | null];
+
+/** The lost replies of a message since it last arrived. */
+interface Loss {
+  silences: number;
+  cuts: number;
+}
 
 function keyOf(group: Group, id: string): string {
   return `${id} ${group.stream}`;
@@ -29,8 +37,8 @@ export class Orphans {
   #warned = false;
   #singles = 0; // reads that take one message, so that a large one does not take the others with it
   #read?: Command; // the running one
-  #weight = CUT_WEIGHT; // of the last read that failed
-  readonly #losses = new Map<string, number>(); // their weight for each message since it last arrived
+  #silent = false; // the last read that failed timed out
+  readonly #losses = new Map<string, Loss>();
 
   constructor(private readonly state: State) {}
 
@@ -53,7 +61,7 @@ export class Orphans {
   }
 
   readFailed(error: Error): void {
-    this.#weight = error instanceof SilenceError ? SILENCE_WEIGHT : CUT_WEIGHT;
+    this.#silent = error instanceof SilenceError;
     this.#searchAt = performance.now();
     this.#recheckAt = this.#searchAt + RECHECK_MS;
   }
@@ -87,24 +95,51 @@ export class Orphans {
       orphans.push(...running.filter((pair) => !known.has(pair.join(" ")) && this.#mayGiveBack(group, pair[0])));
       start = rows.length === PAGE ? `(${String(rows[PAGE - 1][0])}` : "";
     }
-    if (!orphans.length) return;
-    await server.call("XDELIVERY", ...group.where, "SILENT", "IDS", orphans.length, ...orphans.flat());
-    this.#singles += orphans.filter(([id]) => this.#losses.has(keyOf(group, id))).length;
+    const byDelay = new Map<number, string[][]>();
+    for (const pair of orphans) {
+      const delay = this.#delayOf(group, pair[0]);
+      if (!byDelay.has(delay)) byDelay.set(delay, []);
+      byDelay.get(delay)?.push(pair);
+    }
+    for (const [delay, batch] of byDelay) await this.#giveBack(server, group, batch, delay);
+  }
+
+  async #giveBack(server: Retrier, group: Group, orphans: string[][], delay: number): Promise<void> {
+    const words = orphans.flat();
+    if (delay) words.push("DELAY", `${delay}ms`);
+    await server.call("XDELIVERY", ...group.where, "SILENT", "IDS", orphans.length, ...words);
+    for (const [id] of orphans) this.#countLoss(group, id);
     if (this.#read) this.limit(this.#read);
-    for (const [id] of orphans) this.#countLoss(keyOf(group, id));
     group.log("info", "gave back messages whose reply was lost", { count: orphans.length });
   }
 
-  #mayGiveBack(group: Group, id: string): boolean {
-    const losses = this.#losses.get(keyOf(group, id)) ?? 0;
-    if (losses === MAX_WEIGHT) {
-      this.#losses.set(keyOf(group, id), losses + 1); // warns only once
-      group.log("warn", "message never arrives, and is left to VISIBILITY", { id });
-    }
-    return losses < MAX_WEIGHT;
+  #lossOf(group: Group, id: string): Loss {
+    return this.#losses.get(keyOf(group, id)) ?? { silences: 0, cuts: 0 };
   }
 
-  #countLoss(key: string): void {
-    this.#losses.set(key, Math.min((this.#losses.get(key) ?? 0) + this.#weight, MAX_WEIGHT));
+  #mayGiveBack(group: Group, id: string): boolean {
+    const loss = this.#lossOf(group, id);
+    if (this.#silent && loss.silences === MAX_SILENCES) {
+      loss.silences++; // warns only once
+      group.log("warn", "message never arrives, and is left to VISIBILITY", { id });
+    }
+    return loss.silences <= MAX_SILENCES;
+  }
+
+  #delayOf(group: Group, id: string): number {
+    const beyond = this.#lossOf(group, id).cuts + 1 - MAX_CUTS;
+    return Math.max(beyond, 0) * CUT_DELAY_MS;
+  }
+
+  #countLoss(group: Group, id: string): void {
+    if (this.#losses.has(keyOf(group, id))) this.#singles++;
+    const loss = this.#lossOf(group, id);
+    this.#losses.set(keyOf(group, id), loss);
+    if (this.#silent) {
+      loss.silences++;
+      return;
+    }
+    loss.cuts++;
+    if (loss.cuts === MAX_CUTS + 1) group.log("warn", "message never arrives, and is postponed", { id });
   }
 }

@@ -23,24 +23,32 @@ func (s *workerScene) losing(name string, loses func(n int64) bool) (*badLink, *
 }
 
 // neverArrives has a message that the network cannot carry, in one reply with two others.
-func (s *workerScene) neverArrives() { s.alwaysLosing(true, 4) }
-
-// cutsEachConnection has a message at which a proxy ends the connection.
-func (s *workerScene) cutsEachConnection() { s.alwaysLosing(false, 31) }
-
-func (s *workerScene) alwaysLosing(silently bool, deliveries int64) {
+func (s *workerScene) neverArrives() {
 	link, replies := s.losing("large", func(int64) bool { return true })
-	link.hushes.Store(silently)
+	link.hushes.Store(true)
 	s.open("a")
 	s.add("large", "a", "a")
 	w := s.start("SLOTS=4")
 	kit.Until(s.t, "the other jobs", func() bool {
-		return s.starts() == "a 1, a 1" && strings.Contains(s.out.String(), "message never arrives") || replies.Load() > deliveries
+		return s.starts() == "a 1, a 1" && strings.Contains(s.out.String(), "message never arrives") || replies.Load() > 4
 	})
-	kit.Equal(s.t, "deliveries", replies.Load(), deliveries)
+	kit.Equal(s.t, "deliveries", replies.Load(), 4)
 	s.awaitPending(1)
 	s.c.Want(":1", "XACK", s.stream, "g", "0-1")
 	s.finish(w, "a 1, a 1")
+	kit.Equal(s.t, "warnings", strings.Count(s.out.String(), "message never arrives"), 1)
+}
+
+// cutsEachConnection has a message at which a proxy ends the connection, until a later job has run.
+// That costs it no attempt.
+func (s *workerScene) cutsEachConnection() {
+	s.losing("large", func(n int64) bool { return n <= 32 || !strings.HasPrefix(s.starts(), "a 1, a 1, a 1") })
+	s.open("a", "large")
+	s.add("large", "a", "a")
+	w := s.start("SLOTS=4")
+	s.await("message never arrives")
+	s.add("a")
+	s.finish(w, "a 1, a 1, a 1, large 1")
 	kit.Equal(s.t, "warnings", strings.Count(s.out.String(), "message never arrives"), 1)
 }
 

@@ -3,7 +3,6 @@
 import dataclasses
 import math
 import time
-from collections import Counter
 from collections.abc import Iterator
 from logging import INFO, WARNING
 from typing import Any
@@ -17,12 +16,22 @@ from ._state import Delivery, State
 _PAGE = 1000
 _MAXCOUNT_AT = 5  # the index of the count in a read
 _RECHECK = 1  # seconds for which a broken read may stay blocked at the server, and take more messages
-# A message that the network cannot carry would be read first for ever, and block all others. So it is given back until
-# its losses weigh _MAX_WEIGHT. Such a network falls silent, whereas a connection that is cut says little about it.
-_CUT_WEIGHT = 1
-_SILENCE_WEIGHT = 10
-_MAX_WEIGHT = 3 * _SILENCE_WEIGHT
-_MAX_LOSSES = 10_000  # messages that went to other workers stay in the counter until it has this size
+# A message that the network cannot carry would be read first for ever, and block all others. Such a network falls
+# silent, so the message is given back only after _MAX_SILENCES silences.
+_MAX_SILENCES = 3
+# A connection that is cut says little about the message, and never costs an attempt. After _MAX_CUTS the message lets
+# the others pass, for _CUT_DELAY_MS longer each time.
+_MAX_CUTS = 30
+_CUT_DELAY_MS = 5000
+_MAX_LOSSES = 10_000  # messages that went to other workers stay in the dictionary until it has this size
+
+
+@dataclasses.dataclass
+class _Loss:
+    """Counts the lost replies of a message since it last arrived."""
+
+    silences: int = 0
+    cuts: int = 0
 
 
 class Orphans:
@@ -31,8 +40,8 @@ class Orphans:
     def __init__(self, state: State) -> None:
         self._state = state
         self._due: list[float] = []  # the times of the searches that are owed
-        self._weight = _CUT_WEIGHT  # of the last read that failed
-        self._losses: Counter[tuple[Group, str]] = Counter()  # their weight for each message since it last arrived
+        self._silent = False  # the last read that failed timed out
+        self._losses: dict[tuple[Group, str], _Loss] = {}
         self._singles = 0  # reads that take one message, so that a large one does not take the others with it
 
     def read(self, server: Retrier, *words: Any) -> Any:
@@ -58,7 +67,7 @@ class Orphans:
     def observe_read(self, error: Exception | None, failures: int) -> None:
         if error:
             self._due = [-math.inf, time.monotonic() + _RECHECK]
-            self._weight = _SILENCE_WEIGHT if isinstance(error, redis.TimeoutError) else _CUT_WEIGHT
+            self._silent = isinstance(error, redis.TimeoutError)
         self._state.observe(error, failures)
 
     def search_if_due(self, server: Retrier) -> None:
@@ -85,24 +94,41 @@ class Orphans:
         for rows in self._pages(server, group):
             # A waiting retry has no receipt.
             running = [(row[0], row[4]) for row in rows if row[4]]
-            if orphans := [pair for pair in running if pair not in known and self._may_give_back(group, pair[0])]:
+            by_delay: dict[int, list[tuple[str, str]]] = {}
+            for id, receipt in running:
+                if (id, receipt) not in known and self._may_give_back(group, id):
+                    by_delay.setdefault(self._delay_ms(group, id), []).append((id, receipt))
+            for delay_ms, orphans in by_delay.items():
                 words = [word for pair in orphans for word in pair]
+                if delay_ms:
+                    words += "DELAY", f"{delay_ms}ms"
                 replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
                 count += sum(map(bool, replies))
                 for id, _ in orphans:
                     self._count_loss(group, id)
         return count
 
-    def _count_loss(self, group: Group, id: str) -> None:
-        if self._losses[group, id]:
-            self._singles += 1
-        self._losses[group, id] = min(self._losses[group, id] + self._weight, _MAX_WEIGHT)
-
     def _may_give_back(self, group: Group, id: str) -> bool:
-        if self._losses[group, id] == _MAX_WEIGHT:
-            self._losses[group, id] += 1  # warns only once
+        loss = self._losses.get((group, id), _Loss())
+        if self._silent and loss.silences == _MAX_SILENCES:
+            loss.silences += 1  # warns only once
             group.log(WARNING, "message never arrives, and is left to VISIBILITY", id=id)
-        return self._losses[group, id] < _MAX_WEIGHT
+        return loss.silences <= _MAX_SILENCES
+
+    def _delay_ms(self, group: Group, id: str) -> int:
+        beyond = self._losses.get((group, id), _Loss()).cuts + 1 - _MAX_CUTS
+        return max(beyond, 0) * _CUT_DELAY_MS
+
+    def _count_loss(self, group: Group, id: str) -> None:
+        if (group, id) in self._losses:
+            self._singles += 1
+        loss = self._losses.setdefault((group, id), _Loss())
+        if self._silent:
+            loss.silences += 1
+            return
+        loss.cuts += 1
+        if loss.cuts == _MAX_CUTS + 1:
+            group.log(WARNING, "message never arrives, and is postponed", id=id)
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
         head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due
