@@ -13,12 +13,15 @@ const (
 	orphanWait = time.Second
 	orphanPage = 1000
 	// A message that the network cannot carry would be read first for ever, and block all others.
-	// Such a network falls silent, so the message is given back only after maxSilences silences.
+	// Such a network falls silent, so the message is left to VISIBILITY after maxSilences.
 	maxSilences = 3
 	// A connection that is cut says little about the message, and never costs an attempt. After
-	// maxCuts the message lets the others pass, for cutDelay longer each time.
+	// maxCuts the message lets the others pass for cutDelay.
 	maxCuts  = 30
-	cutDelay = 5 * time.Second
+	cutDelay = 2 * time.Second
+	// Both happen only to a message that was alone in its reply. So reads take one message for this
+	// long, which outlasts the silences of other workers.
+	singlesFor = time.Minute
 	// Messages that went to other workers stay in orphans.losses until it has this size.
 	maxLosses = 10_000
 )
@@ -29,27 +32,31 @@ type orphans struct {
 	w *worker
 
 	// mu guards the fields below. A refill holds it, so that no search takes its messages for orphans.
-	mu       sync.Mutex
-	failedAt time.Time         // of the last read that failed; zero: no search is owed
-	searched bool              // once since then
-	silent   bool              // that read timed out
-	losses   map[streamID]loss // the lost replies of each message since it last arrived
-	singles  int               // reads that take one message, so that a large one does not take the others with it
+	mu           sync.Mutex
+	failedAt     time.Time // of the last read that failed; zero: no search is owed
+	searched     bool      // once since then
+	silent       bool      // that read timed out
+	alone        bool      // it asked for one message
+	losses       map[streamID]loss
+	singlesUntil time.Time
 }
 
 type streamID struct{ stream, id string }
 
-type loss struct{ silences, cuts int }
+// loss counts the lost replies of a message since it last arrived.
+type loss struct {
+	silences int
+	cuts     int
+	left     string // the receipt of the delivery that is left to VISIBILITY
+}
 
-// noteRead notes the result of a read. The caller holds mu.
-func (o *orphans) noteRead(reply any, err error) {
+// noteRead notes the result of a read, which asked for one message if alone. The caller holds mu.
+func (o *orphans) noteRead(reply any, err error, alone bool) {
 	if err != nil && o.w.retryable(err) {
 		o.failedAt = time.Now()
 		o.searched = false
 		o.silent = isSilence(err)
-	}
-	if err == nil && o.singles > 0 {
-		o.singles--
+		o.alone = alone
 	}
 	if len(o.losses) == 0 {
 		return
@@ -73,7 +80,7 @@ func (o *orphans) beginRefill() bool {
 	if !o.mu.TryLock() {
 		return false
 	}
-	if !o.failedAt.IsZero() || o.singles > 0 {
+	if !o.failedAt.IsZero() || o.readsSingly() {
 		o.mu.Unlock()
 		return false
 	}
@@ -81,6 +88,8 @@ func (o *orphans) beginRefill() bool {
 }
 
 func (o *orphans) endRefill() { o.mu.Unlock() }
+
+func (o *orphans) readsSingly() bool { return time.Until(o.singlesUntil) > 0 }
 
 // read sends a read after the search that is due, and repeats both until the server answers.
 func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, err error) {
@@ -92,7 +101,7 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 		reply, err = l.once(ctx, command...)
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		o.noteRead(reply, err)
+		o.noteRead(reply, err, command[maxCountAt] == 1)
 		return err
 	})
 	return reply, err
@@ -102,7 +111,7 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 func (o *orphans) limit(command []any) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.singles > 0 {
+	if o.readsSingly() {
 		command[maxCountAt] = 1
 	}
 }
@@ -144,7 +153,7 @@ func (o *orphans) search(ctx context.Context, l *link) error {
 // giveBack ends the worker's deliveries in one stream whose receipts are not known. A waiting retry
 // has no receipt, and IDLE leaves out those that are not due.
 func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[string]bool) error {
-	found := map[time.Duration][]*delivery{} // by their delay
+	var found []*delivery
 	for start, more := "-", true; more; {
 		reply, err := l.once(ctx, "xpending", s.stream, s.group, "IDLE", 1,
 			start, "+", orphanPage, o.w.consumer, "WITHRECEIPTS")
@@ -158,58 +167,57 @@ func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[st
 			copy(parts[:], as[[]any](row))
 			id, receipt := as[string](parts[0]), as[string](parts[4])
 			start = "(" + id
-			if receipt != "" && !known[receipt] && o.mayGiveBack(s, id) {
-				delay := o.delayOf(s, id)
-				found[delay] = append(found[delay], &delivery{source: s, id: id, receipt: receipt})
+			if receipt != "" && !known[receipt] && o.mayGiveBack(s, id, receipt) {
+				found = append(found, &delivery{source: s, id: id, receipt: receipt})
 			}
 		}
 	}
-	for delay, batch := range found {
-		command := deliveryCommand(giveBack, batch)
-		if delay > 0 {
-			command = append(command, "DELAY", formatDuration(delay))
-		}
-		if _, err := l.once(ctx, command...); err != nil {
-			return err
-		}
-		for _, d := range batch {
-			o.countLoss(s, d.id)
-		}
-		s.log.Info("gave back messages whose reply was lost", "count", len(batch))
+	if len(found) == 0 {
+		return nil
 	}
+	command := deliveryCommand(giveBack, found)
+	if o.mustPostpone(s, found[0].id) {
+		command = append(command, "DELAY", formatDuration(cutDelay))
+	}
+	if _, err := l.once(ctx, command...); err != nil {
+		return err
+	}
+	for _, d := range found {
+		o.countLoss(s, d.id)
+	}
+	s.log.Info("gave back messages whose reply was lost", "count", len(found))
 	return nil
 }
 
-// mayGiveBack reports whether a message is within maxSilences, and warns once if it is not.
-func (o *orphans) mayGiveBack(s *source, id string) bool {
+// mayGiveBack reports false for a delivery that is left to VISIBILITY, and warns once of each.
+func (o *orphans) mayGiveBack(s *source, id, receipt string) bool {
 	key := streamID{s.stream, id}
 	lost := o.losses[key]
-	if o.silent && lost.silences == maxSilences {
-		lost.silences++
+	if o.alone && o.silent && lost.silences >= maxSilences && lost.left != receipt {
+		lost.left = receipt
 		o.losses[key] = lost
 		s.log.Warn("message never arrives, and is left to VISIBILITY", "id", id)
 	}
-	return lost.silences <= maxSilences
+	return lost.left != receipt
 }
 
-func (o *orphans) delayOf(s *source, id string) time.Duration {
-	beyond := o.losses[streamID{s.stream, id}].cuts + 1 - maxCuts
-	return time.Duration(max(beyond, 0)) * cutDelay
+func (o *orphans) mustPostpone(s *source, id string) bool {
+	return o.alone && o.losses[streamID{s.stream, id}].cuts >= maxCuts
 }
 
 func (o *orphans) countLoss(s *source, id string) {
 	key := streamID{s.stream, id}
-	lost, again := o.losses[key]
-	if again {
-		o.singles++
-	}
+	lost := o.losses[key]
 	if o.silent {
 		lost.silences++
 	} else {
-		lost.cuts++
-		if lost.cuts == maxCuts+1 {
+		if o.alone && lost.cuts == maxCuts {
 			s.log.Warn("message never arrives, and is postponed", "id", id)
 		}
+		lost.cuts++
+	}
+	if lost.silences > 1 || lost.cuts >= maxCuts {
+		o.singlesUntil = time.Now().Add(singlesFor)
 	}
 	o.losses[key] = lost
 }

@@ -119,8 +119,9 @@ func (w *worker) send(ctx context.Context, l *link, batch []*delivery, refill []
 		}
 	}
 	if refills {
-		w.orphans.noteRead(replies[len(parts)].Result())
-		w.start(replies[len(parts)].Val())
+		reply, err := replies[len(parts)].Result()
+		w.orphans.noteRead(reply, err, false)
+		w.start(reply)
 	}
 	return rest, failure
 }

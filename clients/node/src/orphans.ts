@@ -9,12 +9,15 @@ const PAGE = 1000;
 const MAXCOUNT_AT = 5; // the index of the count in a read
 const RECHECK_MS = 1000; // by then a broken read is no longer blocked at the server
 // A message that the network cannot carry would be read first for ever, and block all others. Such a network falls
-// silent, so the message is given back only after MAX_SILENCES silences.
+// silent, so the message is left to VISIBILITY after MAX_SILENCES.
 const MAX_SILENCES = 3;
 // A connection that is cut says little about the message, and never costs an attempt. After MAX_CUTS the message lets
-// the others pass, for CUT_DELAY_MS longer each time.
+// the others pass for CUT_DELAY.
 const MAX_CUTS = 30;
-const CUT_DELAY_MS = 5000;
+const CUT_DELAY = "2s";
+// Both happen only to a message that was alone in its reply. So reads take one message for this long, which outlasts
+// the silences of other workers.
+const SINGLES_FOR_MS = 60_000;
 const MAX_LOSSES = 10_000; // messages that went to other workers stay in the map until it has this size
 
 /** A waiting retry has no receipt. */
@@ -24,6 +27,7 @@ type Row = [id: Buffer, consumer: Buffer, idle: number, deliveries: number, rece
 interface Loss {
   silences: number;
   cuts: number;
+  left?: string; // the receipt of the delivery that is left to VISIBILITY
 }
 
 function keyOf(group: Group, id: string): string {
@@ -35,9 +39,10 @@ export class Orphans {
   #searchAt = Infinity;
   #recheckAt = Infinity;
   #warned = false;
-  #singles = 0; // reads that take one message, so that a large one does not take the others with it
+  #singlesUntil = -Infinity;
   #read?: Command; // the running one
   #silent = false; // the last read that failed timed out
+  #alone = false; // it asked for one message
   readonly #losses = new Map<string, Loss>();
 
   constructor(private readonly state: State) {}
@@ -50,18 +55,18 @@ export class Orphans {
   /** Lowers the count of a read, now and after each search before its retries. */
   limit(read: Command): Command {
     this.#read = read;
-    if (this.#singles) read[MAXCOUNT_AT] = 1;
+    if (performance.now() < this.#singlesUntil) read[MAXCOUNT_AT] = 1;
     return read;
   }
 
   arrived(batch: Delivery[]): void {
-    if (this.#singles) this.#singles--;
     if (!this.#losses.size) return;
     for (const { group, id } of batch) this.#losses.delete(keyOf(group, id));
   }
 
   readFailed(error: Error): void {
     this.#silent = error instanceof SilenceError;
+    this.#alone = this.#read?.[MAXCOUNT_AT] === 1;
     this.#searchAt = performance.now();
     this.#recheckAt = this.#searchAt + RECHECK_MS;
   }
@@ -92,21 +97,12 @@ export class Orphans {
     while (start) {
       const rows = (await server.call(...head, start, "+", PAGE, consumer, "WITHRECEIPTS")) as Row[];
       const running = rows.flatMap(([id, , , , receipt]) => (receipt ? [[String(id), String(receipt)]] : []));
-      orphans.push(...running.filter((pair) => !known.has(pair.join(" ")) && this.#mayGiveBack(group, pair[0])));
+      orphans.push(...running.filter((pair) => !known.has(pair.join(" ")) && this.#mayGiveBack(group, pair)));
       start = rows.length === PAGE ? `(${String(rows[PAGE - 1][0])}` : "";
     }
-    const byDelay = new Map<number, string[][]>();
-    for (const pair of orphans) {
-      const delay = this.#delayOf(group, pair[0]);
-      if (!byDelay.has(delay)) byDelay.set(delay, []);
-      byDelay.get(delay)?.push(pair);
-    }
-    for (const [delay, batch] of byDelay) await this.#giveBack(server, group, batch, delay);
-  }
-
-  async #giveBack(server: Retrier, group: Group, orphans: string[][], delay: number): Promise<void> {
+    if (!orphans.length) return;
     const words = orphans.flat();
-    if (delay) words.push("DELAY", `${delay}ms`);
+    if (this.#mustPostpone(group, orphans[0][0])) words.push("DELAY", CUT_DELAY);
     await server.call("XDELIVERY", ...group.where, "SILENT", "IDS", orphans.length, ...words);
     for (const [id] of orphans) this.#countLoss(group, id);
     if (this.#read) this.limit(this.#read);
@@ -117,29 +113,28 @@ export class Orphans {
     return this.#losses.get(keyOf(group, id)) ?? { silences: 0, cuts: 0 };
   }
 
-  #mayGiveBack(group: Group, id: string): boolean {
+  #mayGiveBack(group: Group, [id, receipt]: string[]): boolean {
     const loss = this.#lossOf(group, id);
-    if (this.#silent && loss.silences === MAX_SILENCES) {
-      loss.silences++; // warns only once
+    if (this.#alone && this.#silent && loss.silences >= MAX_SILENCES && loss.left !== receipt) {
+      loss.left = receipt;
       group.log("warn", "message never arrives, and is left to VISIBILITY", { id });
     }
-    return loss.silences <= MAX_SILENCES;
+    return loss.left !== receipt;
   }
 
-  #delayOf(group: Group, id: string): number {
-    const beyond = this.#lossOf(group, id).cuts + 1 - MAX_CUTS;
-    return Math.max(beyond, 0) * CUT_DELAY_MS;
+  #mustPostpone(group: Group, id: string): boolean {
+    return this.#alone && this.#lossOf(group, id).cuts >= MAX_CUTS;
   }
 
   #countLoss(group: Group, id: string): void {
-    if (this.#losses.has(keyOf(group, id))) this.#singles++;
     const loss = this.#lossOf(group, id);
-    this.#losses.set(keyOf(group, id), loss);
     if (this.#silent) {
       loss.silences++;
-      return;
+    } else {
+      if (this.#alone && loss.cuts === MAX_CUTS) group.log("warn", "message never arrives, and is postponed", { id });
+      loss.cuts++;
     }
-    loss.cuts++;
-    if (loss.cuts === MAX_CUTS + 1) group.log("warn", "message never arrives, and is postponed", { id });
+    if (loss.silences > 1 || loss.cuts >= MAX_CUTS) this.#singlesUntil = performance.now() + SINGLES_FOR_MS;
+    this.#losses.set(keyOf(group, id), loss);
   }
 }

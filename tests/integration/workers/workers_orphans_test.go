@@ -39,6 +39,33 @@ func (s *workerScene) neverArrives() {
 	kit.Equal(s.t, "warnings", strings.Count(s.out.String(), "message never arrives"), 1)
 }
 
+// neighboursSurvive lets two workers lose a reply in turns. Only the large message may fail.
+func (s *workerScene) neighboursSurvive() {
+	link, _ := s.losing("large", func(int64) bool { return true })
+	link.hushes.Store(true)
+	s.open("a")
+	s.add("large", "a", "a")
+	first := s.start("SLOTS=4")
+	second := s.start("SLOTS=4")
+	kit.Until(s.t, "the other jobs", func() bool { return s.starts() == "a 1, a 1" })
+	s.c.Want(":1", "XACK", s.stream, "g", "0-1")
+	s.finish(first, "a 1, a 1")
+	s.finish(second, "a 1, a 1")
+}
+
+// cutAfterSilences cuts the reply of the attempt that follows one which was left to VISIBILITY.
+func (s *workerScene) cutAfterSilences() {
+	link, _ := s.losing("a", func(n int64) bool { return n <= 5 })
+	link.hushes.Store(true)
+	s.open("a")
+	s.add("a")
+	w := s.start("SLOTS=1")
+	s.await("message never arrives")
+	link.hushes.Store(false)
+	s.c.Want(":1", "XNACK", s.stream, "g", "FAIL", "IDS", "1", "0-1")
+	s.finish(w, "a 2")
+}
+
 // cutsEachConnection has a message at which a proxy ends the connection, until a later job has run.
 // That costs it no attempt.
 func (s *workerScene) cutsEachConnection() {

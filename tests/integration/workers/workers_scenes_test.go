@@ -57,6 +57,12 @@ var workerScenes = [][]struct {
 		{"never arrives", (*workerScene).neverArrives, workerKinds},
 	},
 	{
+		{"neighbours survive", (*workerScene).neighboursSurvive, libraryKinds},
+	},
+	{
+		{"cut after silences", (*workerScene).cutAfterSilences, libraryKinds},
+	},
+	{
 		{"cuts each connection", (*workerScene).cutsEachConnection, libraryKinds},
 		{"arrives at last", (*workerScene).arrivesAtLast, libraryKinds},
 	},

@@ -17,12 +17,15 @@ _PAGE = 1000
 _MAXCOUNT_AT = 5  # the index of the count in a read
 _RECHECK = 1  # seconds for which a broken read may stay blocked at the server, and take more messages
 # A message that the network cannot carry would be read first for ever, and block all others. Such a network falls
-# silent, so the message is given back only after _MAX_SILENCES silences.
+# silent, so the message is left to VISIBILITY after _MAX_SILENCES.
 _MAX_SILENCES = 3
 # A connection that is cut says little about the message, and never costs an attempt. After _MAX_CUTS the message lets
-# the others pass, for _CUT_DELAY_MS longer each time.
+# the others pass for _CUT_DELAY.
 _MAX_CUTS = 30
-_CUT_DELAY_MS = 5000
+_CUT_DELAY = "2s"
+# Both happen only to a message that was alone in its reply. So reads take one message for this many seconds, which
+# outlasts the silences of other workers.
+_SINGLES_FOR = 60
 _MAX_LOSSES = 10_000  # messages that went to other workers stay in the dictionary until it has this size
 
 
@@ -32,6 +35,7 @@ class _Loss:
 
     silences: int = 0
     cuts: int = 0
+    left: str = ""  # the receipt of the delivery that is left to VISIBILITY
 
 
 class Orphans:
@@ -41,8 +45,10 @@ class Orphans:
         self._state = state
         self._due: list[float] = []  # the times of the searches that are owed
         self._silent = False  # the last read that failed timed out
+        self._alone = False  # it asked for one message
+        self._single = False  # so does the last read that was sent
         self._losses: dict[tuple[Group, str], _Loss] = {}
-        self._singles = 0  # reads that take one message, so that a large one does not take the others with it
+        self._singles_until = -math.inf
 
     def read(self, server: Retrier, *words: Any) -> Any:
         """Sends a read after the searches that are due, and repeats both until the server answers."""
@@ -50,13 +56,13 @@ class Orphans:
 
         def prepare() -> None:
             self.search_if_due(server)
-            if self._singles:
+            if time.monotonic() < self._singles_until:
                 command[_MAXCOUNT_AT] = 1
+            self._single = command[_MAXCOUNT_AT] == 1
 
         (reply,) = dataclasses.replace(server, observe=self.observe_read, before_try=prepare).pipeline([command])
         if isinstance(reply, Exception):
             raise reply
-        self._singles = max(self._singles - 1, 0)
         return reply
 
     def arrived(self, batch: list[Delivery]) -> None:
@@ -68,6 +74,7 @@ class Orphans:
         if error:
             self._due = [-math.inf, time.monotonic() + _RECHECK]
             self._silent = isinstance(error, redis.TimeoutError)
+            self._alone = self._single
         self._state.observe(error, failures)
 
     def search_if_due(self, server: Retrier) -> None:
@@ -94,41 +101,36 @@ class Orphans:
         for rows in self._pages(server, group):
             # A waiting retry has no receipt.
             running = [(row[0], row[4]) for row in rows if row[4]]
-            by_delay: dict[int, list[tuple[str, str]]] = {}
-            for id, receipt in running:
-                if (id, receipt) not in known and self._may_give_back(group, id):
-                    by_delay.setdefault(self._delay_ms(group, id), []).append((id, receipt))
-            for delay_ms, orphans in by_delay.items():
+            if orphans := [pair for pair in running if pair not in known and self._may_give_back(group, *pair)]:
                 words = [word for pair in orphans for word in pair]
-                if delay_ms:
-                    words += "DELAY", f"{delay_ms}ms"
+                if self._must_postpone(group, orphans[0][0]):
+                    words += "DELAY", _CUT_DELAY
                 replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
                 count += sum(map(bool, replies))
                 for id, _ in orphans:
                     self._count_loss(group, id)
         return count
 
-    def _may_give_back(self, group: Group, id: str) -> bool:
+    def _may_give_back(self, group: Group, id: str, receipt: str) -> bool:
         loss = self._losses.get((group, id), _Loss())
-        if self._silent and loss.silences == _MAX_SILENCES:
-            loss.silences += 1  # warns only once
+        if self._alone and self._silent and loss.silences >= _MAX_SILENCES and loss.left != receipt:
+            loss.left = receipt
             group.log(WARNING, "message never arrives, and is left to VISIBILITY", id=id)
-        return loss.silences <= _MAX_SILENCES
+        return loss.left != receipt
 
-    def _delay_ms(self, group: Group, id: str) -> int:
-        beyond = self._losses.get((group, id), _Loss()).cuts + 1 - _MAX_CUTS
-        return max(beyond, 0) * _CUT_DELAY_MS
+    def _must_postpone(self, group: Group, id: str) -> bool:
+        return self._alone and self._losses.get((group, id), _Loss()).cuts >= _MAX_CUTS
 
     def _count_loss(self, group: Group, id: str) -> None:
-        if (group, id) in self._losses:
-            self._singles += 1
         loss = self._losses.setdefault((group, id), _Loss())
         if self._silent:
             loss.silences += 1
-            return
-        loss.cuts += 1
-        if loss.cuts == _MAX_CUTS + 1:
-            group.log(WARNING, "message never arrives, and is postponed", id=id)
+        else:
+            if self._alone and loss.cuts == _MAX_CUTS:
+                group.log(WARNING, "message never arrives, and is postponed", id=id)
+            loss.cuts += 1
+        if loss.silences > 1 or loss.cuts >= _MAX_CUTS:
+            self._singles_until = time.monotonic() + _SINGLES_FOR
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
         head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due
