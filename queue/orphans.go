@@ -19,9 +19,6 @@ const (
 	// maxCuts the message lets the others pass for cutDelay.
 	maxCuts  = 30
 	cutDelay = 2 * time.Second
-	// Both happen only to a message that was alone in its reply. So reads take one message for this
-	// long, which outlasts the silences of other workers.
-	singlesFor = time.Minute
 	// Messages that went to other workers stay in orphans.losses until it has this size.
 	maxLosses = 10_000
 )
@@ -32,13 +29,13 @@ type orphans struct {
 	w *worker
 
 	// mu guards the fields below. A refill holds it, so that no search takes its messages for orphans.
-	mu           sync.Mutex
-	failedAt     time.Time // of the last read that failed; zero: no search is owed
-	searched     bool      // once since then
-	silent       bool      // that read timed out
-	alone        bool      // it asked for one message
-	losses       map[streamID]loss
-	singlesUntil time.Time
+	mu       sync.Mutex
+	failedAt time.Time // of the last read that failed; zero: no search is owed
+	searched bool      // once since then
+	silent   bool      // that read timed out
+	alone    bool      // it asked for one message, which so bears the blame
+	losses   map[streamID]loss
+	singles  int // messages to read one by one, so that a large one does not take the others with it
 }
 
 type streamID struct{ stream, id string }
@@ -57,6 +54,9 @@ func (o *orphans) noteRead(reply any, err error, alone bool) {
 		o.searched = false
 		o.silent = isSilence(err)
 		o.alone = alone
+	}
+	if reply != nil && o.singles > 0 {
+		o.singles--
 	}
 	if len(o.losses) == 0 {
 		return
@@ -80,7 +80,7 @@ func (o *orphans) beginRefill() bool {
 	if !o.mu.TryLock() {
 		return false
 	}
-	if !o.failedAt.IsZero() || o.readsSingly() {
+	if !o.failedAt.IsZero() || o.singles > 0 {
 		o.mu.Unlock()
 		return false
 	}
@@ -88,8 +88,6 @@ func (o *orphans) beginRefill() bool {
 }
 
 func (o *orphans) endRefill() { o.mu.Unlock() }
-
-func (o *orphans) readsSingly() bool { return time.Until(o.singlesUntil) > 0 }
 
 // read sends a read after the search that is due, and repeats both until the server answers.
 func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, err error) {
@@ -111,7 +109,7 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 func (o *orphans) limit(command []any) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.readsSingly() {
+	if o.singles > 0 {
 		command[maxCountAt] = 1
 	}
 }
@@ -216,8 +214,8 @@ func (o *orphans) countLoss(s *source, id string) {
 		}
 		lost.cuts++
 	}
-	if lost.silences > 1 || lost.cuts >= maxCuts {
-		o.singlesUntil = time.Now().Add(singlesFor)
-	}
 	o.losses[key] = lost
+	if lost.silences >= maxSilences || lost.cuts >= maxCuts {
+		o.singles = min(o.singles+1, len(o.losses))
+	}
 }

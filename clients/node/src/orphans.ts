@@ -15,9 +15,6 @@ const MAX_SILENCES = 3;
 // the others pass for CUT_DELAY.
 const MAX_CUTS = 30;
 const CUT_DELAY = "2s";
-// Both happen only to a message that was alone in its reply. So reads take one message for this long, which outlasts
-// the silences of other workers.
-const SINGLES_FOR_MS = 60_000;
 const MAX_LOSSES = 10_000; // messages that went to other workers stay in the map until it has this size
 
 /** A waiting retry has no receipt. */
@@ -39,10 +36,10 @@ export class Orphans {
   #searchAt = Infinity;
   #recheckAt = Infinity;
   #warned = false;
-  #singlesUntil = -Infinity;
+  #singles = 0; // messages to read one by one, so that a large one does not take the others with it
   #read?: Command; // the running one
   #silent = false; // the last read that failed timed out
-  #alone = false; // it asked for one message
+  #alone = false; // it asked for one message, which so bears the blame
   readonly #losses = new Map<string, Loss>();
 
   constructor(private readonly state: State) {}
@@ -55,11 +52,12 @@ export class Orphans {
   /** Lowers the count of a read, now and after each search before its retries. */
   limit(read: Command): Command {
     this.#read = read;
-    if (performance.now() < this.#singlesUntil) read[MAXCOUNT_AT] = 1;
+    if (this.#singles) read[MAXCOUNT_AT] = 1;
     return read;
   }
 
   arrived(batch: Delivery[]): void {
+    if (batch.length && this.#singles) this.#singles--;
     if (!this.#losses.size) return;
     for (const { group, id } of batch) this.#losses.delete(keyOf(group, id));
   }
@@ -134,7 +132,9 @@ export class Orphans {
       if (this.#alone && loss.cuts === MAX_CUTS) group.log("warn", "message never arrives, and is postponed", { id });
       loss.cuts++;
     }
-    if (loss.silences > 1 || loss.cuts >= MAX_CUTS) this.#singlesUntil = performance.now() + SINGLES_FOR_MS;
     this.#losses.set(keyOf(group, id), loss);
+    if (loss.silences >= MAX_SILENCES || loss.cuts >= MAX_CUTS) {
+      this.#singles = Math.min(this.#singles + 1, this.#losses.size);
+    }
   }
 }

@@ -41,12 +41,13 @@ func (s *workerScene) neverArrives() {
 
 // neighboursSurvive lets two workers lose a reply in turns. Only the large message may fail.
 func (s *workerScene) neighboursSurvive() {
-	link, _ := s.losing("large", func(int64) bool { return true })
+	link, replies := s.losing("large", func(int64) bool { return true })
 	link.hushes.Store(true)
 	s.open("a")
 	s.add("large", "a", "a")
 	first := s.start("SLOTS=4")
 	second := s.start("SLOTS=4")
+	kit.Until(s.t, "four silences", func() bool { return replies.Load() >= 4 })
 	kit.Until(s.t, "the other jobs", func() bool { return s.starts() == "a 1, a 1" })
 	s.c.Want(":1", "XACK", s.stream, "g", "0-1")
 	s.finish(first, "a 1, a 1")
@@ -64,6 +65,30 @@ func (s *workerScene) cutAfterSilences() {
 	link.hushes.Store(false)
 	s.c.Want(":1", "XNACK", s.stream, "g", "FAIL", "IDS", "1", "0-1")
 	s.finish(w, "a 2")
+}
+
+// batchesAgain loses a reply in three silences. The single reads end once its messages have arrived.
+func (s *workerScene) batchesAgain() {
+	link, _ := s.losing("a", func(n int64) bool { return n <= 3 })
+	link.hushes.Store(true)
+	loses := *link.breaks.Load()
+	var reads atomic.Int64
+	var single atomic.Bool
+	link.breaks.Store(new(func(data []byte) bool {
+		if bytes.Contains(data, []byte("MAXCOUNT")) {
+			single.Store(bytes.Contains(data, []byte("MAXCOUNT\r\n$1\r\n1\r\n")))
+			reads.Add(1)
+		}
+		return loses(data)
+	}))
+	s.open("a")
+	s.add("a", "a")
+	w := s.start("SLOTS=4")
+	s.awaitPending(0)
+	before := reads.Load()
+	kit.Until(s.t, "more reads", func() bool { return reads.Load() > before+2 })
+	kit.Equal(s.t, "reads singly", single.Load(), false)
+	s.finish(w, "a 1, a 1")
 }
 
 // cutsEachConnection has a message at which a proxy ends the connection, until a later job has run.

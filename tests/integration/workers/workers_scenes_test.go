@@ -63,6 +63,9 @@ var workerScenes = [][]struct {
 		{"cut after silences", (*workerScene).cutAfterSilences, libraryKinds},
 	},
 	{
+		{"batches again", (*workerScene).batchesAgain, libraryKinds},
+	},
+	{
 		{"cuts each connection", (*workerScene).cutsEachConnection, libraryKinds},
 		{"arrives at last", (*workerScene).arrivesAtLast, libraryKinds},
 	},

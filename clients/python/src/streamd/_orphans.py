@@ -23,9 +23,6 @@ _MAX_SILENCES = 3
 # the others pass for _CUT_DELAY.
 _MAX_CUTS = 30
 _CUT_DELAY = "2s"
-# Both happen only to a message that was alone in its reply. So reads take one message for this many seconds, which
-# outlasts the silences of other workers.
-_SINGLES_FOR = 60
 _MAX_LOSSES = 10_000  # messages that went to other workers stay in the dictionary until it has this size
 
 
@@ -45,10 +42,10 @@ class Orphans:
         self._state = state
         self._due: list[float] = []  # the times of the searches that are owed
         self._silent = False  # the last read that failed timed out
-        self._alone = False  # it asked for one message
-        self._single = False  # so does the last read that was sent
+        self._alone = False  # it asked for one message, which so bears the blame
+        self._single = False  # the last read that was sent asked for one message
         self._losses: dict[tuple[Group, str], _Loss] = {}
-        self._singles_until = -math.inf
+        self._singles = 0  # messages to read one by one, so that a large one does not take the others with it
 
     def read(self, server: Retrier, *words: Any) -> Any:
         """Sends a read after the searches that are due, and repeats both until the server answers."""
@@ -56,7 +53,7 @@ class Orphans:
 
         def prepare() -> None:
             self.search_if_due(server)
-            if time.monotonic() < self._singles_until:
+            if self._singles:
                 command[_MAXCOUNT_AT] = 1
             self._single = command[_MAXCOUNT_AT] == 1
 
@@ -66,6 +63,8 @@ class Orphans:
         return reply
 
     def arrived(self, batch: list[Delivery]) -> None:
+        if batch and self._singles:
+            self._singles -= 1
         if self._losses:
             for delivery in batch:
                 self._losses.pop((delivery.group, delivery.id), None)
@@ -129,8 +128,8 @@ class Orphans:
             if self._alone and loss.cuts == _MAX_CUTS:
                 group.log(WARNING, "message never arrives, and is postponed", id=id)
             loss.cuts += 1
-        if loss.silences > 1 or loss.cuts >= _MAX_CUTS:
-            self._singles_until = time.monotonic() + _SINGLES_FOR
+        if loss.silences >= _MAX_SILENCES or loss.cuts >= _MAX_CUTS:
+            self._singles = min(self._singles + 1, len(self._losses))
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
         head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due
