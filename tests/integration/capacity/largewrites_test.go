@@ -95,6 +95,9 @@ func TestLargeWritesEndNoNode(t *testing.T) {
 					m.Client = leader.Client()
 					m.mustRun("DEL big")
 					kit.Until(t, "small writes work", func() bool { return m.run("SET small v").Err() == nil })
+					if dataMiB == 0 { // the server is empty only once no snapshot retains the value
+						kit.Until(t, "the snapshot ends", func() bool { return m.Number("persistence", "aof_rewrite_in_progress") == 0 })
+					}
 				}
 				t.Logf("beside %d MiB: %v", dataMiB, served)
 				addMegabytes(m.leaderClient, stepMiB, "XADD jobs * f")
