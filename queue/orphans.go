@@ -19,6 +19,9 @@ const (
 	// maxCuts the message lets the others pass for cutDelay.
 	maxCuts  = 30
 	cutDelay = 2 * time.Second
+	// Both happen only to a message that was alone in its reply. So reads begin again with one
+	// message. Their limit doubles with each reply, and ends beyond maxReadLimit.
+	maxReadLimit = 1024
 	// Messages that went to other workers stay in orphans.losses until it has this size.
 	maxLosses = 10_000
 )
@@ -29,22 +32,23 @@ type orphans struct {
 	w *worker
 
 	// mu guards the fields below. A refill holds it, so that no search takes its messages for orphans.
-	mu       sync.Mutex
-	failedAt time.Time // of the last read that failed; zero: no search is owed
-	searched bool      // once since then
-	silent   bool      // that read timed out
-	alone    bool      // it asked for one message, which so bears the blame
-	losses   map[streamID]loss
-	singles  int // messages to read one by one, so that a large one does not take the others with it
+	mu        sync.Mutex
+	failedAt  time.Time // of the last read that failed; zero: no search is owed
+	searched  bool      // once since then
+	silent    bool      // that read timed out
+	alone     bool      // it asked for one message
+	losses    map[streamID]loss
+	readLimit int // 0: none
 }
 
 type streamID struct{ stream, id string }
 
 // loss counts the lost replies of a message since it last arrived.
 type loss struct {
-	silences int
-	cuts     int
-	left     string // the receipt of the delivery that is left to VISIBILITY
+	silences  int
+	cuts      int
+	left      string // the receipt of the delivery that is left to VISIBILITY
+	postponed bool
 }
 
 // noteRead notes the result of a read, which asked for one message if alone. The caller holds mu.
@@ -55,8 +59,11 @@ func (o *orphans) noteRead(reply any, err error, alone bool) {
 		o.silent = isSilence(err)
 		o.alone = alone
 	}
-	if reply != nil && o.singles > 0 {
-		o.singles--
+	if reply != nil {
+		o.readLimit *= 2
+	}
+	if o.readLimit > maxReadLimit {
+		o.readLimit = 0
 	}
 	if len(o.losses) == 0 {
 		return
@@ -80,7 +87,7 @@ func (o *orphans) beginRefill() bool {
 	if !o.mu.TryLock() {
 		return false
 	}
-	if !o.failedAt.IsZero() || o.singles > 0 {
+	if !o.failedAt.IsZero() || o.readLimit > 0 {
 		o.mu.Unlock()
 		return false
 	}
@@ -109,8 +116,8 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 func (o *orphans) limit(command []any) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.singles > 0 {
-		command[maxCountAt] = 1
+	if o.readLimit > 0 {
+		command[maxCountAt] = min(as[int](command[maxCountAt]), o.readLimit)
 	}
 }
 
@@ -199,8 +206,19 @@ func (o *orphans) mayGiveBack(s *source, id, receipt string) bool {
 	return lost.left != receipt
 }
 
+// mustPostpone reports whether a message has to let the others pass, and warns once if so.
 func (o *orphans) mustPostpone(s *source, id string) bool {
-	return o.alone && o.losses[streamID{s.stream, id}].cuts >= maxCuts
+	key := streamID{s.stream, id}
+	lost := o.losses[key]
+	if !o.alone || lost.cuts < maxCuts {
+		return false
+	}
+	if !lost.postponed {
+		lost.postponed = true
+		o.losses[key] = lost
+		s.log.Warn("message never arrives, and is postponed", "id", id)
+	}
+	return true
 }
 
 func (o *orphans) countLoss(s *source, id string) {
@@ -209,13 +227,10 @@ func (o *orphans) countLoss(s *source, id string) {
 	if o.silent {
 		lost.silences++
 	} else {
-		if o.alone && lost.cuts == maxCuts {
-			s.log.Warn("message never arrives, and is postponed", "id", id)
-		}
 		lost.cuts++
 	}
 	o.losses[key] = lost
 	if lost.silences >= maxSilences || lost.cuts >= maxCuts {
-		o.singles = min(o.singles+1, len(o.losses))
+		o.readLimit = 1
 	}
 }

@@ -15,6 +15,9 @@ const MAX_SILENCES = 3;
 // the others pass for CUT_DELAY.
 const MAX_CUTS = 30;
 const CUT_DELAY = "2s";
+// Both happen only to a message that was alone in its reply. So reads begin again with one message. Their limit doubles
+// with each reply, and ends beyond MAX_READ_LIMIT.
+const MAX_READ_LIMIT = 1024;
 const MAX_LOSSES = 10_000; // messages that went to other workers stay in the map until it has this size
 
 /** A waiting retry has no receipt. */
@@ -25,6 +28,7 @@ interface Loss {
   silences: number;
   cuts: number;
   left?: string; // the receipt of the delivery that is left to VISIBILITY
+  postponed?: boolean;
 }
 
 function keyOf(group: Group, id: string): string {
@@ -36,10 +40,10 @@ export class Orphans {
   #searchAt = Infinity;
   #recheckAt = Infinity;
   #warned = false;
-  #singles = 0; // messages to read one by one, so that a large one does not take the others with it
+  #readLimit = 0; // 0: none
   #read?: Command; // the running one
   #silent = false; // the last read that failed timed out
-  #alone = false; // it asked for one message, which so bears the blame
+  #alone = false; // it asked for one message
   readonly #losses = new Map<string, Loss>();
 
   constructor(private readonly state: State) {}
@@ -52,12 +56,13 @@ export class Orphans {
   /** Lowers the count of a read, now and after each search before its retries. */
   limit(read: Command): Command {
     this.#read = read;
-    if (this.#singles) read[MAXCOUNT_AT] = 1;
+    if (this.#readLimit) read[MAXCOUNT_AT] = Math.min(Number(read[MAXCOUNT_AT]), this.#readLimit);
     return read;
   }
 
   arrived(batch: Delivery[]): void {
-    if (batch.length && this.#singles) this.#singles--;
+    if (batch.length) this.#readLimit *= 2;
+    if (this.#readLimit > MAX_READ_LIMIT) this.#readLimit = 0;
     if (!this.#losses.size) return;
     for (const { group, id } of batch) this.#losses.delete(keyOf(group, id));
   }
@@ -121,20 +126,18 @@ export class Orphans {
   }
 
   #mustPostpone(group: Group, id: string): boolean {
-    return this.#alone && this.#lossOf(group, id).cuts >= MAX_CUTS;
+    const loss = this.#lossOf(group, id);
+    if (!this.#alone || loss.cuts < MAX_CUTS) return false;
+    if (!loss.postponed) group.log("warn", "message never arrives, and is postponed", { id });
+    loss.postponed = true;
+    return true;
   }
 
   #countLoss(group: Group, id: string): void {
     const loss = this.#lossOf(group, id);
-    if (this.#silent) {
-      loss.silences++;
-    } else {
-      if (this.#alone && loss.cuts === MAX_CUTS) group.log("warn", "message never arrives, and is postponed", { id });
-      loss.cuts++;
-    }
+    if (this.#silent) loss.silences++;
+    else loss.cuts++;
     this.#losses.set(keyOf(group, id), loss);
-    if (loss.silences >= MAX_SILENCES || loss.cuts >= MAX_CUTS) {
-      this.#singles = Math.min(this.#singles + 1, this.#losses.size);
-    }
+    if (loss.silences >= MAX_SILENCES || loss.cuts >= MAX_CUTS) this.#readLimit = 1;
   }
 }

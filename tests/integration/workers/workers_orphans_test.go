@@ -67,28 +67,30 @@ func (s *workerScene) cutAfterSilences() {
 	s.finish(w, "a 2")
 }
 
-// batchesAgain loses a reply in three silences. The single reads end once its messages have arrived.
+// batchesAgain loses a reply in three silences. Only the first of its messages is then read alone.
 func (s *workerScene) batchesAgain() {
-	link, _ := s.losing("a", func(n int64) bool { return n <= 3 })
+	link, replies := s.losing("a", func(n int64) bool { return n <= 3 })
 	link.hushes.Store(true)
-	loses := *link.breaks.Load()
-	var reads atomic.Int64
-	var single atomic.Bool
-	link.breaks.Store(new(func(data []byte) bool {
-		if bytes.Contains(data, []byte("MAXCOUNT")) {
-			single.Store(bytes.Contains(data, []byte("MAXCOUNT\r\n$1\r\n1\r\n")))
-			reads.Add(1)
-		}
-		return loses(data)
-	}))
+	const jobs = 15
+	s.add(slices.Repeat([]string{"a"}, jobs)...)
+	w := s.start("SLOTS=32")
+	all := strings.Join(slices.Repeat([]string{"a 1"}, jobs), ", ")
+	kit.Until(s.t, "all jobs", func() bool { return s.starts() == all })
+	kit.Equal(s.t, "replies", replies.Load(), 3+4) // with 1, 2, 4 and 8 messages
 	s.open("a")
-	s.add("a", "a")
-	w := s.start("SLOTS=4")
-	s.awaitPending(0)
-	before := reads.Load()
-	kit.Until(s.t, "more reads", func() bool { return reads.Load() > before+2 })
-	kit.Equal(s.t, "reads singly", single.Load(), false)
-	s.finish(w, "a 1, a 1")
+	s.finish(w, all)
+}
+
+// largeInTheMiddle has a message that the network cannot carry among others of its reply.
+func (s *workerScene) largeInTheMiddle() {
+	link, _ := s.losing("large", func(int64) bool { return true })
+	s.open("a", "large")
+	s.add("a", "a", "a", "a", "large", "a")
+	w := s.start("SLOTS=8")
+	s.await("message never arrives")
+	kit.Until(s.t, "the other jobs", func() bool { return s.starts() == "a 1, a 1, a 1, a 1, a 1" })
+	link.breaks.Store(nil)
+	s.finish(w, "a 1, a 1, a 1, a 1, a 1, large 1")
 }
 
 // cutsEachConnection has a message at which a proxy ends the connection, until a later job has run.

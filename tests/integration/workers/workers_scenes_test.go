@@ -64,6 +64,7 @@ var workerScenes = [][]struct {
 	},
 	{
 		{"batches again", (*workerScene).batchesAgain, libraryKinds},
+		{"large in the middle", (*workerScene).largeInTheMiddle, libraryKinds},
 	},
 	{
 		{"cuts each connection", (*workerScene).cutsEachConnection, libraryKinds},

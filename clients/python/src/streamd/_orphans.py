@@ -23,6 +23,9 @@ _MAX_SILENCES = 3
 # the others pass for _CUT_DELAY.
 _MAX_CUTS = 30
 _CUT_DELAY = "2s"
+# Both happen only to a message that was alone in its reply. So reads begin again with one message. Their limit doubles
+# with each reply, and ends beyond _MAX_READ_LIMIT.
+_MAX_READ_LIMIT = 1024
 _MAX_LOSSES = 10_000  # messages that went to other workers stay in the dictionary until it has this size
 
 
@@ -33,6 +36,7 @@ class _Loss:
     silences: int = 0
     cuts: int = 0
     left: str = ""  # the receipt of the delivery that is left to VISIBILITY
+    postponed: bool = False
 
 
 class Orphans:
@@ -42,10 +46,10 @@ class Orphans:
         self._state = state
         self._due: list[float] = []  # the times of the searches that are owed
         self._silent = False  # the last read that failed timed out
-        self._alone = False  # it asked for one message, which so bears the blame
+        self._alone = False  # it asked for one message
         self._single = False  # the last read that was sent asked for one message
         self._losses: dict[tuple[Group, str], _Loss] = {}
-        self._singles = 0  # messages to read one by one, so that a large one does not take the others with it
+        self._read_limit = 0  # 0: none
 
     def read(self, server: Retrier, *words: Any) -> Any:
         """Sends a read after the searches that are due, and repeats both until the server answers."""
@@ -53,8 +57,8 @@ class Orphans:
 
         def prepare() -> None:
             self.search_if_due(server)
-            if self._singles:
-                command[_MAXCOUNT_AT] = 1
+            if self._read_limit:
+                command[_MAXCOUNT_AT] = min(command[_MAXCOUNT_AT], self._read_limit)
             self._single = command[_MAXCOUNT_AT] == 1
 
         (reply,) = dataclasses.replace(server, observe=self.observe_read, before_try=prepare).pipeline([command])
@@ -63,8 +67,10 @@ class Orphans:
         return reply
 
     def arrived(self, batch: list[Delivery]) -> None:
-        if batch and self._singles:
-            self._singles -= 1
+        if batch:
+            self._read_limit *= 2
+        if self._read_limit > _MAX_READ_LIMIT:
+            self._read_limit = 0
         if self._losses:
             for delivery in batch:
                 self._losses.pop((delivery.group, delivery.id), None)
@@ -118,18 +124,22 @@ class Orphans:
         return loss.left != receipt
 
     def _must_postpone(self, group: Group, id: str) -> bool:
-        return self._alone and self._losses.get((group, id), _Loss()).cuts >= _MAX_CUTS
+        loss = self._losses.get((group, id), _Loss())
+        if not self._alone or loss.cuts < _MAX_CUTS:
+            return False
+        if not loss.postponed:
+            loss.postponed = True
+            group.log(WARNING, "message never arrives, and is postponed", id=id)
+        return True
 
     def _count_loss(self, group: Group, id: str) -> None:
         loss = self._losses.setdefault((group, id), _Loss())
         if self._silent:
             loss.silences += 1
         else:
-            if self._alone and loss.cuts == _MAX_CUTS:
-                group.log(WARNING, "message never arrives, and is postponed", id=id)
             loss.cuts += 1
         if loss.silences >= _MAX_SILENCES or loss.cuts >= _MAX_CUTS:
-            self._singles = min(self._singles + 1, len(self._losses))
+            self._read_limit = 1
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
         head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due
