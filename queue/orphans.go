@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"sync"
 	"time"
@@ -187,6 +188,7 @@ func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[st
 	if _, err := l.once(ctx, command...); err != nil {
 		return err
 	}
+	o.acquitOthers(s, found)
 	for _, d := range found {
 		o.countLoss(s, d.id)
 	}
@@ -219,6 +221,18 @@ func (o *orphans) mustPostpone(s *source, id string) bool {
 		s.log.Warn("message never arrives, and is postponed", "id", id)
 	}
 	return true
+}
+
+// acquitOthers forgets the mere suspects that were not in this lost reply. Otherwise each later
+// loss among them would shrink the reads again.
+func (o *orphans) acquitOthers(s *source, found []*delivery) {
+	again := map[string]bool{}
+	for _, d := range found {
+		again[d.id] = true
+	}
+	maps.DeleteFunc(o.losses, func(key streamID, lost loss) bool {
+		return key.stream == s.stream && !again[key.id] && lost.left == "" && !lost.postponed
+	})
 }
 
 func (o *orphans) countLoss(s *source, id string) {

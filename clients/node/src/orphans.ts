@@ -25,6 +25,7 @@ type Row = [id: Buffer, consumer: Buffer, idle: number, deliveries: number, rece
 
 /** The lost replies of a message since it last arrived. */
 interface Loss {
+  group: Group;
   silences: number;
   cuts: number;
   left?: string; // the receipt of the delivery that is left to VISIBILITY
@@ -107,13 +108,22 @@ export class Orphans {
     const words = orphans.flat();
     if (this.#mustPostpone(group, orphans[0][0])) words.push("DELAY", CUT_DELAY);
     await server.call("XDELIVERY", ...group.where, "SILENT", "IDS", orphans.length, ...words);
+    this.#acquitOthers(group, orphans);
     for (const [id] of orphans) this.#countLoss(group, id);
     if (this.#read) this.limit(this.#read);
     group.log("info", "gave back messages whose reply was lost", { count: orphans.length });
   }
 
+  /** Forgets the mere suspects outside this lost reply, whose later losses would shrink the reads again. */
+  #acquitOthers(group: Group, orphans: string[][]): void {
+    const again = new Set(orphans.map(([id]) => keyOf(group, id)));
+    for (const [key, loss] of this.#losses) {
+      if (loss.group === group && !again.has(key) && !loss.left && !loss.postponed) this.#losses.delete(key);
+    }
+  }
+
   #lossOf(group: Group, id: string): Loss {
-    return this.#losses.get(keyOf(group, id)) ?? { silences: 0, cuts: 0 };
+    return this.#losses.get(keyOf(group, id)) ?? { group, silences: 0, cuts: 0 };
   }
 
   #mayGiveBack(group: Group, [id, receipt]: string[]): boolean {

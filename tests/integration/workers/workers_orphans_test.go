@@ -67,16 +67,16 @@ func (s *workerScene) cutAfterSilences() {
 	s.finish(w, "a 2")
 }
 
-// batchesAgain loses a reply in three silences. Only the first of its messages is then read alone.
+// batchesAgain loses a reply thirty times, and two more while the reads grow. The last loss has
+// other messages than the one before it, so it does not shrink the reads.
 func (s *workerScene) batchesAgain() {
-	link, replies := s.losing("a", func(n int64) bool { return n <= 3 })
-	link.hushes.Store(true)
+	_, replies := s.losing("a", func(n int64) bool { return n <= 30 || n == 32 || n == 35 })
 	const jobs = 15
 	s.add(slices.Repeat([]string{"a"}, jobs)...)
 	w := s.start("SLOTS=32")
 	all := strings.Join(slices.Repeat([]string{"a 1"}, jobs), ", ")
 	kit.Until(s.t, "all jobs", func() bool { return s.starts() == all })
-	kit.Equal(s.t, "replies", replies.Load(), 3+4) // with 1, 2, 4 and 8 messages
+	kit.Equal(s.t, "replies", replies.Load(), 37) // 1, 1, 2, 4 and 5 messages arrive
 	s.open("a")
 	s.finish(w, all)
 }

@@ -103,6 +103,7 @@ class Orphans:
     def _give_back(self, server: Retrier, group: Group) -> int:
         known = {(delivery.id, delivery.receipt) for delivery in self._state.unsettled() if delivery.group is group}
         count = 0
+        lost: set[str] = set()
         for rows in self._pages(server, group):
             # A waiting retry has no receipt.
             running = [(row[0], row[4]) for row in rows if row[4]]
@@ -114,7 +115,16 @@ class Orphans:
                 count += sum(map(bool, replies))
                 for id, _ in orphans:
                     self._count_loss(group, id)
+                    lost.add(id)
+        if lost:
+            self._acquit_others(group, lost)
         return count
+
+    def _acquit_others(self, group: Group, lost: set[str]) -> None:
+        """Forgets the mere suspects outside this lost reply, whose later losses would shrink the reads again."""
+        for (owner, id), loss in list(self._losses.items()):
+            if owner is group and id not in lost and not loss.left and not loss.postponed:
+                del self._losses[owner, id]
 
     def _may_give_back(self, group: Group, id: str, receipt: str) -> bool:
         loss = self._losses.get((group, id), _Loss())
