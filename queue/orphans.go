@@ -14,13 +14,10 @@ const (
 	orphanWait = time.Second
 	orphanPage = 1000
 	// A message that the network cannot carry would be read first for ever, and block all others.
-	// Such a network falls silent, so the message is left to VISIBILITY after maxSilences.
+	// Such a network falls silent, so the message is left to VISIBILITY after maxSilences. A
+	// connection that is cut says little about the message, and does not count.
 	maxSilences = 3
-	// A connection that is cut says little about the message, and never costs an attempt. After
-	// maxCuts the message lets the others pass for cutDelay.
-	maxCuts  = 30
-	cutDelay = 2 * time.Second
-	// Both happen only to a message that was alone in its reply. So reads begin again with one
+	// Only a message that was alone in its reply is left. To find it, reads begin again with one
 	// message. Their limit doubles with each reply, and ends beyond maxReadLimit.
 	maxReadLimit = 1024
 	// Messages that went to other workers stay in orphans.losses until it has this size.
@@ -44,12 +41,10 @@ type orphans struct {
 
 type streamID struct{ stream, id string }
 
-// loss counts the lost replies of a message since it last arrived.
+// loss counts the silences of a message since it last arrived.
 type loss struct {
-	silences  int
-	cuts      int
-	left      string // the receipt of the delivery that is left to VISIBILITY
-	postponed bool
+	silences int
+	left     string // the receipt of the delivery that is left to VISIBILITY
 }
 
 // noteRead notes the result of a read, which asked for one message if alone. The caller holds mu.
@@ -59,6 +54,7 @@ func (o *orphans) noteRead(reply any, err error, alone bool) {
 		o.searched = false
 		o.silent = isSilence(err)
 		o.alone = alone
+		o.readLimit = 0 // unless the search finds suspects
 	}
 	if reply != nil {
 		o.readLimit *= 2
@@ -99,11 +95,12 @@ func (o *orphans) endRefill() { o.mu.Unlock() }
 
 // read sends a read after the search that is due, and repeats both until the server answers.
 func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, err error) {
+	count := as[int](command[maxCountAt])
 	err = l.retry(ctx, func() (err error) {
 		if err := o.search(ctx, l); err != nil {
 			return err
 		}
-		o.limit(command)
+		command[maxCountAt] = o.limit(count)
 		reply, err = l.once(ctx, command...)
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -113,13 +110,14 @@ func (o *orphans) read(ctx context.Context, l *link, command []any) (reply any, 
 	return reply, err
 }
 
-// limit lowers the count in the result of readCommand.
-func (o *orphans) limit(command []any) {
+// limit returns how many messages a read may ask for, if there is room for count.
+func (o *orphans) limit(count int) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.readLimit > 0 {
-		command[maxCountAt] = min(as[int](command[maxCountAt]), o.readLimit)
+		return min(count, o.readLimit)
 	}
+	return count
 }
 
 // search looks for orphans right after a failure, and again after orphanWait. It returns only
@@ -181,16 +179,11 @@ func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[st
 	if len(found) == 0 {
 		return nil
 	}
-	command := deliveryCommand(giveBack, found)
-	if o.mustPostpone(s, found[0].id) {
-		command = append(command, "DELAY", formatDuration(cutDelay))
-	}
-	if _, err := l.once(ctx, command...); err != nil {
+	if _, err := l.once(ctx, deliveryCommand(giveBack, found)...); err != nil {
 		return err
 	}
-	o.acquitOthers(s, found)
-	for _, d := range found {
-		o.countLoss(s, d.id)
+	if o.silent {
+		o.countSilence(s, found)
 	}
 	s.log.Info("gave back messages whose reply was lost", "count", len(found))
 	return nil
@@ -208,43 +201,21 @@ func (o *orphans) mayGiveBack(s *source, id, receipt string) bool {
 	return lost.left != receipt
 }
 
-// mustPostpone reports whether a message has to let the others pass, and warns once if so.
-func (o *orphans) mustPostpone(s *source, id string) bool {
-	key := streamID{s.stream, id}
-	lost := o.losses[key]
-	if !o.alone || lost.cuts < maxCuts {
-		return false
-	}
-	if !lost.postponed {
-		lost.postponed = true
-		o.losses[key] = lost
-		s.log.Warn("message never arrives, and is postponed", "id", id)
-	}
-	return true
-}
-
-// acquitOthers forgets the mere suspects that were not in this lost reply. Otherwise each later
-// loss among them would shrink the reads again.
-func (o *orphans) acquitOthers(s *source, found []*delivery) {
-	again := map[string]bool{}
+// countSilence also forgets the suspects that were not in this reply. Otherwise each later silence
+// among them would shrink the reads again.
+func (o *orphans) countSilence(s *source, found []*delivery) {
+	again := map[streamID]bool{}
 	for _, d := range found {
-		again[d.id] = true
+		key := streamID{s.stream, d.id}
+		again[key] = true
+		lost := o.losses[key]
+		lost.silences++
+		o.losses[key] = lost
+		if lost.silences >= maxSilences {
+			o.readLimit = 1
+		}
 	}
 	maps.DeleteFunc(o.losses, func(key streamID, lost loss) bool {
-		return key.stream == s.stream && !again[key.id] && lost.left == "" && !lost.postponed
+		return key.stream == s.stream && !again[key] && lost.left == ""
 	})
-}
-
-func (o *orphans) countLoss(s *source, id string) {
-	key := streamID{s.stream, id}
-	lost := o.losses[key]
-	if o.silent {
-		lost.silences++
-	} else {
-		lost.cuts++
-	}
-	o.losses[key] = lost
-	if lost.silences >= maxSilences || lost.cuts >= maxCuts {
-		o.readLimit = 1
-	}
 }

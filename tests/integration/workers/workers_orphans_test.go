@@ -67,43 +67,39 @@ func (s *workerScene) cutAfterSilences() {
 	s.finish(w, "a 2")
 }
 
-// batchesAgain loses a reply thirty times, and two more while the reads grow. The last loss has
-// other messages than the one before it, so it does not shrink the reads.
+// batchesAgain loses a reply in three silences, and two more while the reads grow. The last loss
+// has other messages than the one before it, so the next read takes all that remain.
 func (s *workerScene) batchesAgain() {
-	_, replies := s.losing("a", func(n int64) bool { return n <= 30 || n == 32 || n == 35 })
+	link, replies := s.losing("a", func(n int64) bool { return n <= 3 || n == 5 || n == 7 })
+	link.hushes.Store(true)
 	const jobs = 15
 	s.add(slices.Repeat([]string{"a"}, jobs)...)
 	w := s.start("SLOTS=32")
 	all := strings.Join(slices.Repeat([]string{"a 1"}, jobs), ", ")
 	kit.Until(s.t, "all jobs", func() bool { return s.starts() == all })
-	kit.Equal(s.t, "replies", replies.Load(), 37) // 1, 1, 2, 4 and 5 messages arrive
+	kit.Equal(s.t, "replies", replies.Load(), 8)
 	s.open("a")
 	s.finish(w, all)
 }
 
-// largeInTheMiddle has a message that the network cannot carry among others of its reply.
+// largeInTheMiddle has a message that the network cannot carry between two others.
 func (s *workerScene) largeInTheMiddle() {
 	link, _ := s.losing("large", func(int64) bool { return true })
-	s.open("a", "large")
-	s.add("a", "a", "a", "a", "large", "a")
-	w := s.start("SLOTS=8")
-	s.await("message never arrives")
-	kit.Until(s.t, "the other jobs", func() bool { return s.starts() == "a 1, a 1, a 1, a 1, a 1" })
-	link.breaks.Store(nil)
-	s.finish(w, "a 1, a 1, a 1, a 1, a 1, large 1")
-}
-
-// cutsEachConnection has a message at which a proxy ends the connection, until a later job has run.
-// That costs it no attempt.
-func (s *workerScene) cutsEachConnection() {
-	s.losing("large", func(n int64) bool { return n <= 32 || !strings.HasPrefix(s.starts(), "a 1, a 1, a 1") })
-	s.open("a", "large")
-	s.add("large", "a", "a")
+	link.hushes.Store(true)
+	s.open("a")
+	s.add("a", "large", "a")
 	w := s.start("SLOTS=4")
 	s.await("message never arrives")
+	s.c.Want(":1", "XACK", s.stream, "g", "0-2")
+	s.finish(w, "a 1, a 1")
+}
+
+// spellOfCuts cuts many replies in a row. That costs no attempt.
+func (s *workerScene) spellOfCuts() {
+	s.losing("a", func(n int64) bool { return n <= 35 })
+	s.open("a")
 	s.add("a")
-	s.finish(w, "a 1, a 1, a 1, large 1")
-	kit.Equal(s.t, "warnings", strings.Count(s.out.String(), "message never arrives"), 1)
+	s.finish(s.start("SLOTS=1"), "a 1")
 }
 
 // arrivesAtLast loses twelve replies before each attempt of a message.

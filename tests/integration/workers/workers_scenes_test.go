@@ -64,10 +64,12 @@ var workerScenes = [][]struct {
 	},
 	{
 		{"batches again", (*workerScene).batchesAgain, libraryKinds},
+	},
+	{
 		{"large in the middle", (*workerScene).largeInTheMiddle, libraryKinds},
 	},
 	{
-		{"cuts each connection", (*workerScene).cutsEachConnection, libraryKinds},
+		{"spell of cuts", (*workerScene).spellOfCuts, libraryKinds},
 		{"arrives at last", (*workerScene).arrivesAtLast, libraryKinds},
 	},
 	{

@@ -17,26 +17,21 @@ _PAGE = 1000
 _MAXCOUNT_AT = 5  # the index of the count in a read
 _RECHECK = 1  # seconds for which a broken read may stay blocked at the server, and take more messages
 # A message that the network cannot carry would be read first for ever, and block all others. Such a network falls
-# silent, so the message is left to VISIBILITY after _MAX_SILENCES.
+# silent, so the message is left to VISIBILITY after _MAX_SILENCES. A connection that is cut says little about the
+# message, and does not count.
 _MAX_SILENCES = 3
-# A connection that is cut says little about the message, and never costs an attempt. After _MAX_CUTS the message lets
-# the others pass for _CUT_DELAY.
-_MAX_CUTS = 30
-_CUT_DELAY = "2s"
-# Both happen only to a message that was alone in its reply. So reads begin again with one message. Their limit doubles
-# with each reply, and ends beyond _MAX_READ_LIMIT.
+# Only a message that was alone in its reply is left. To find it, reads begin again with one message. Their limit
+# doubles with each reply, and ends beyond _MAX_READ_LIMIT.
 _MAX_READ_LIMIT = 1024
 _MAX_LOSSES = 10_000  # messages that went to other workers stay in the dictionary until it has this size
 
 
 @dataclasses.dataclass
 class _Loss:
-    """Counts the lost replies of a message since it last arrived."""
+    """Counts the silences of a message since it last arrived."""
 
     silences: int = 0
-    cuts: int = 0
     left: str = ""  # the receipt of the delivery that is left to VISIBILITY
-    postponed: bool = False
 
 
 class Orphans:
@@ -57,8 +52,8 @@ class Orphans:
 
         def prepare() -> None:
             self.search_if_due(server)
-            if self._read_limit:
-                command[_MAXCOUNT_AT] = min(command[_MAXCOUNT_AT], self._read_limit)
+            count = words[_MAXCOUNT_AT]
+            command[_MAXCOUNT_AT] = min(count, self._read_limit or count)
             self._single = command[_MAXCOUNT_AT] == 1
 
         (reply,) = dataclasses.replace(server, observe=self.observe_read, before_try=prepare).pipeline([command])
@@ -80,6 +75,7 @@ class Orphans:
             self._due = [-math.inf, time.monotonic() + _RECHECK]
             self._silent = isinstance(error, redis.TimeoutError)
             self._alone = self._single
+            self._read_limit = 0  # unless the search finds suspects
         self._state.observe(error, failures)
 
     def search_if_due(self, server: Retrier) -> None:
@@ -109,22 +105,12 @@ class Orphans:
             running = [(row[0], row[4]) for row in rows if row[4]]
             if orphans := [pair for pair in running if pair not in known and self._may_give_back(group, *pair)]:
                 words = [word for pair in orphans for word in pair]
-                if self._must_postpone(group, orphans[0][0]):
-                    words += "DELAY", _CUT_DELAY
                 replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
                 count += sum(map(bool, replies))
-                for id, _ in orphans:
-                    self._count_loss(group, id)
-                    lost.add(id)
-        if lost:
-            self._acquit_others(group, lost)
+                lost.update(id for id, _ in orphans)
+        if lost and self._silent:
+            self._count_silence(group, lost)
         return count
-
-    def _acquit_others(self, group: Group, lost: set[str]) -> None:
-        """Forgets the mere suspects outside this lost reply, whose later losses would shrink the reads again."""
-        for (owner, id), loss in list(self._losses.items()):
-            if owner is group and id not in lost and not loss.left and not loss.postponed:
-                del self._losses[owner, id]
 
     def _may_give_back(self, group: Group, id: str, receipt: str) -> bool:
         loss = self._losses.get((group, id), _Loss())
@@ -133,23 +119,16 @@ class Orphans:
             group.log(WARNING, "message never arrives, and is left to VISIBILITY", id=id)
         return loss.left != receipt
 
-    def _must_postpone(self, group: Group, id: str) -> bool:
-        loss = self._losses.get((group, id), _Loss())
-        if not self._alone or loss.cuts < _MAX_CUTS:
-            return False
-        if not loss.postponed:
-            loss.postponed = True
-            group.log(WARNING, "message never arrives, and is postponed", id=id)
-        return True
-
-    def _count_loss(self, group: Group, id: str) -> None:
-        loss = self._losses.setdefault((group, id), _Loss())
-        if self._silent:
+    def _count_silence(self, group: Group, lost: set[str]) -> None:
+        """Also forgets the suspects outside this reply, whose later silences would shrink the reads again."""
+        for id in lost:
+            loss = self._losses.setdefault((group, id), _Loss())
             loss.silences += 1
-        else:
-            loss.cuts += 1
-        if loss.silences >= _MAX_SILENCES or loss.cuts >= _MAX_CUTS:
-            self._read_limit = 1
+            if loss.silences >= _MAX_SILENCES:
+                self._read_limit = 1
+        for (owner, id), loss in list(self._losses.items()):
+            if owner is group and id not in lost and not loss.left:
+                del self._losses[owner, id]
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
         head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due
