@@ -55,8 +55,6 @@ func (w *worker) isEmpty(ctx context.Context, l *link) (bool, error) {
 	return true, nil
 }
 
-const maxCountAt = 5 // the index of count in the result of readCommand
-
 // readCommand reads up to count messages. The server takes them from the first streams first.
 func (w *worker) readCommand(sources []*source, count int, options ...any) []any {
 	args := make([]any, 0, 10+len(options)+2*len(sources))

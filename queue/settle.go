@@ -119,9 +119,8 @@ func (w *worker) send(ctx context.Context, l *link, batch []*delivery, refill []
 		}
 	}
 	if refills {
-		reply, err := replies[len(parts)].Result()
-		w.orphans.noteRead(reply, err, false)
-		w.start(reply)
+		w.orphans.noteRead(replies[len(parts)].Err())
+		w.start(replies[len(parts)].Val())
 	}
 	return rest, failure
 }

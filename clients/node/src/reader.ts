@@ -4,7 +4,7 @@ import { types } from "node:util";
 import { Delivery, DONE, type Entry, GIVE_BACK } from "./delivery";
 import type { Group } from "./group";
 import type { Heartbeats } from "./heartbeat";
-import { isError, type Link, Retrier } from "./link";
+import { type Link, Retrier } from "./link";
 import { checkHandler, GENERATOR, type Handler } from "./message";
 import { aroundHandler } from "./middleware";
 import { Orphans } from "./orphans";
@@ -72,7 +72,6 @@ export class Reader {
     for (const group of state.groups) await group.maintain(this.#server);
     if (this.#orphans.due) return this.#orphans.search(this.#server);
     const batch = await this.#read(groups, count);
-    this.#orphans.arrived(batch);
     for (const delivery of batch) state.admit(delivery);
     await this.#start(batch);
     if (batch.length || !state.settings.untilEmpty) return;
@@ -86,12 +85,10 @@ export class Reader {
     // A stop waits for the blocked read, because a closed connection could lose deliveries.
     const block = settings.untilEmpty || streams.length < settings.streams.length ? 50 : 500;
     const askedAt = performance.now();
-    const command = this.#orphans.limit([
+    const reply = await this.#reads.call(
       "XREADGROUP", "GROUP", settings.group, consumer, "MAXCOUNT", count, "MAXSIZE", READ_BYTES, "BLOCK", block,
       "WITHRECEIPTS", "STREAMS", ...streams, ...streams.map(() => ">"),
-    ]);
-    const [reply] = await this.#reads.pipeline([command]);
-    if (isError(reply)) throw reply;
+    );
     const batch: Delivery[] = [];
     for (const [stream, entries] of (reply ?? []) as [Buffer, Entry[]][]) {
       const group = groups[streams.indexOf(stream.toString())];

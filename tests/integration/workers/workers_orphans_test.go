@@ -30,9 +30,9 @@ func (s *workerScene) neverArrives() {
 	s.add("large", "a", "a")
 	w := s.start("SLOTS=4")
 	kit.Until(s.t, "the other jobs", func() bool {
-		return s.starts() == "a 1, a 1" && strings.Contains(s.out.String(), "message never arrives") || replies.Load() > 4
+		return s.starts() == "a 1, a 1" && strings.Contains(s.out.String(), "message never arrives") || replies.Load() > 5
 	})
-	kit.Equal(s.t, "deliveries", replies.Load(), 4)
+	kit.Equal(s.t, "four deliveries and a test", replies.Load(), 5)
 	s.awaitPending(1)
 	s.c.Want(":1", "XACK", s.stream, "g", "0-1")
 	s.finish(w, "a 1, a 1")
@@ -47,7 +47,7 @@ func (s *workerScene) neighboursSurvive() {
 	s.add("large", "a", "a")
 	first := s.start("SLOTS=4")
 	second := s.start("SLOTS=4")
-	kit.Until(s.t, "four silences", func() bool { return replies.Load() >= 4 })
+	kit.Until(s.t, "five silences", func() bool { return replies.Load() >= 5 })
 	kit.Until(s.t, "the other jobs", func() bool { return s.starts() == "a 1, a 1" })
 	s.c.Want(":1", "XACK", s.stream, "g", "0-1")
 	s.finish(first, "a 1, a 1")
@@ -56,7 +56,7 @@ func (s *workerScene) neighboursSurvive() {
 
 // cutAfterSilences cuts the reply of the attempt that follows one which was left to VISIBILITY.
 func (s *workerScene) cutAfterSilences() {
-	link, _ := s.losing("a", func(n int64) bool { return n <= 5 })
+	link, _ := s.losing("a", func(n int64) bool { return n <= 6 })
 	link.hushes.Store(true)
 	s.open("a")
 	s.add("a")
@@ -67,31 +67,33 @@ func (s *workerScene) cutAfterSilences() {
 	s.finish(w, "a 2")
 }
 
-// batchesAgain loses a reply in three silences, and two more while the reads grow. The last loss
-// has other messages than the one before it, so the next read takes all that remain.
-func (s *workerScene) batchesAgain() {
-	link, replies := s.losing("a", func(n int64) bool { return n <= 3 || n == 5 || n == 7 })
+// silencesPass loses four deliveries of a message. The fourth reply is that of its test, and
+// arrives. So the message keeps its attempt.
+func (s *workerScene) silencesPass() {
+	link, replies := s.losing("a", func(n int64) bool { return n <= 3 || n == 5 })
 	link.hushes.Store(true)
-	const jobs = 15
-	s.add(slices.Repeat([]string{"a"}, jobs)...)
-	w := s.start("SLOTS=32")
-	all := strings.Join(slices.Repeat([]string{"a 1"}, jobs), ", ")
-	kit.Until(s.t, "all jobs", func() bool { return s.starts() == all })
-	kit.Equal(s.t, "replies", replies.Load(), 8)
 	s.open("a")
-	s.finish(w, all)
+	s.add("a")
+	w := s.start("SLOTS=1")
+	kit.Until(s.t, "the sixth reply", func() bool { return replies.Load() >= 6 })
+	s.finish(w, "a 1")
 }
 
-// largeInTheMiddle has a message that the network cannot carry between two others.
-func (s *workerScene) largeInTheMiddle() {
-	link, _ := s.losing("large", func(int64) bool { return true })
+// twoLarge has two messages that the network cannot carry, between others. The reply must stay
+// whole until both are found, or its parts would hold up several workers.
+func (s *workerScene) twoLarge() {
+	link, replies := s.losing("large", func(int64) bool { return true })
 	link.hushes.Store(true)
 	s.open("a")
-	s.add("a", "large", "a")
+	s.add("a", "large", "a", "large")
 	w := s.start("SLOTS=4")
-	s.await("message never arrives")
-	s.c.Want(":1", "XACK", s.stream, "g", "0-2")
+	kit.Until(s.t, "the second test", func() bool { return replies.Load() >= 6 })
+	kit.Equal(s.t, "jobs before both are found", s.starts(), "")
+	kit.Until(s.t, "the other jobs", func() bool { return s.starts() == "a 1, a 1" })
+	kit.Equal(s.t, "five deliveries and two tests", replies.Load(), 7)
+	s.c.Want(":2", "XACK", s.stream, "g", "0-2", "0-4")
 	s.finish(w, "a 1, a 1")
+	kit.Equal(s.t, "warnings", strings.Count(s.out.String(), "message never arrives"), 2)
 }
 
 // spellOfCuts cuts many replies in a row. That costs no attempt.

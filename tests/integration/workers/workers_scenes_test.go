@@ -63,10 +63,10 @@ var workerScenes = [][]struct {
 		{"cut after silences", (*workerScene).cutAfterSilences, libraryKinds},
 	},
 	{
-		{"batches again", (*workerScene).batchesAgain, libraryKinds},
+		{"silences pass", (*workerScene).silencesPass, libraryKinds},
 	},
 	{
-		{"large in the middle", (*workerScene).largeInTheMiddle, libraryKinds},
+		{"two large", (*workerScene).twoLarge, libraryKinds},
 	},
 	{
 		{"spell of cuts", (*workerScene).spellOfCuts, libraryKinds},

@@ -1,6 +1,5 @@
 """Gives back orphans: messages that the server has delivered in a reply that never arrived."""
 
-import dataclasses
 import math
 import time
 from collections.abc import Iterator
@@ -11,27 +10,11 @@ import redis
 
 from ._group import Group
 from ._link import Retrier, code
-from ._state import Delivery, State
+from ._state import State
+from ._suspects import Suspects
 
 _PAGE = 1000
-_MAXCOUNT_AT = 5  # the index of the count in a read
 _RECHECK = 1  # seconds for which a broken read may stay blocked at the server, and take more messages
-# A message that the network cannot carry would be read first for ever, and block all others. Such a network falls
-# silent, so the message is left to VISIBILITY after _MAX_SILENCES. A connection that is cut says little about the
-# message, and does not count.
-_MAX_SILENCES = 3
-# Only a message that was alone in its reply is left. To find it, reads begin again with one message. Their limit
-# doubles with each reply, and ends beyond _MAX_READ_LIMIT.
-_MAX_READ_LIMIT = 1024
-_MAX_LOSSES = 10_000  # messages that went to other workers stay in the dictionary until it has this size
-
-
-@dataclasses.dataclass
-class _Loss:
-    """Counts the silences of a message since it last arrived."""
-
-    silences: int = 0
-    left: str = ""  # the receipt of the delivery that is left to VISIBILITY
 
 
 class Orphans:
@@ -41,41 +24,12 @@ class Orphans:
         self._state = state
         self._due: list[float] = []  # the times of the searches that are owed
         self._silent = False  # the last read that failed timed out
-        self._alone = False  # it asked for one message
-        self._single = False  # the last read that was sent asked for one message
-        self._losses: dict[tuple[Group, str], _Loss] = {}
-        self._read_limit = 0  # 0: none
-
-    def read(self, server: Retrier, *words: Any) -> Any:
-        """Sends a read after the searches that are due, and repeats both until the server answers."""
-        command = list(words)
-
-        def prepare() -> None:
-            self.search_if_due(server)
-            count = words[_MAXCOUNT_AT]
-            command[_MAXCOUNT_AT] = min(count, self._read_limit or count)
-            self._single = command[_MAXCOUNT_AT] == 1
-
-        (reply,) = dataclasses.replace(server, observe=self.observe_read, before_try=prepare).pipeline([command])
-        if isinstance(reply, Exception):
-            raise reply
-        return reply
-
-    def arrived(self, batch: list[Delivery]) -> None:
-        if batch:
-            self._read_limit *= 2
-        if self._read_limit > _MAX_READ_LIMIT:
-            self._read_limit = 0
-        if self._losses:
-            for delivery in batch:
-                self._losses.pop((delivery.group, delivery.id), None)
+        self._suspects = Suspects()
 
     def observe_read(self, error: Exception | None, failures: int) -> None:
         if error:
             self._due = [-math.inf, time.monotonic() + _RECHECK]
             self._silent = isinstance(error, redis.TimeoutError)
-            self._alone = self._single
-            self._read_limit = 0  # unless the search finds suspects
         self._state.observe(error, failures)
 
     def search_if_due(self, server: Retrier) -> None:
@@ -84,8 +38,6 @@ class Orphans:
             self._due = self._due[1:]
 
     def _search(self, server: Retrier) -> None:
-        if len(self._losses) > _MAX_LOSSES:
-            self._losses.clear()
         try:
             for group in self._state.groups.values():
                 if count := self._give_back(server, group):
@@ -98,37 +50,16 @@ class Orphans:
 
     def _give_back(self, server: Retrier, group: Group) -> int:
         known = {(delivery.id, delivery.receipt) for delivery in self._state.unsettled() if delivery.group is group}
-        count = 0
-        lost: set[str] = set()
-        for rows in self._pages(server, group):
-            # A waiting retry has no receipt.
-            running = [(row[0], row[4]) for row in rows if row[4]]
-            if orphans := [pair for pair in running if pair not in known and self._may_give_back(group, *pair)]:
-                words = [word for pair in orphans for word in pair]
-                replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
-                count += sum(map(bool, replies))
-                lost.update(id for id, _ in orphans)
-        if lost and self._silent:
-            self._count_silence(group, lost)
-        return count
-
-    def _may_give_back(self, group: Group, id: str, receipt: str) -> bool:
-        loss = self._losses.get((group, id), _Loss())
-        if self._alone and self._silent and loss.silences >= _MAX_SILENCES and loss.left != receipt:
-            loss.left = receipt
-            group.log(WARNING, "message never arrives, and is left to VISIBILITY", id=id)
-        return loss.left != receipt
-
-    def _count_silence(self, group: Group, lost: set[str]) -> None:
-        """Also forgets the suspects outside this reply, whose later silences would shrink the reads again."""
-        for id in lost:
-            loss = self._losses.setdefault((group, id), _Loss())
-            loss.silences += 1
-            if loss.silences >= _MAX_SILENCES:
-                self._read_limit = 1
-        for (owner, id), loss in list(self._losses.items()):
-            if owner is group and id not in lost and not loss.left:
-                del self._losses[owner, id]
+        # A waiting retry has no receipt.
+        running = [(row[0], row[4]) for rows in self._pages(server, group) for row in rows if row[4]]
+        orphans = [pair for pair in running if pair not in known and not self._suspects.is_left(group, *pair)]
+        if self._silent and not self._state.stopping:
+            orphans = self._suspects.sift(server.link, group, orphans)
+        if not orphans:
+            return 0
+        words = [word for pair in orphans for word in pair]
+        replies = server.call("XDELIVERY", *group.where, "SILENT", "IDS", len(orphans), *words)
+        return sum(map(bool, replies))
 
     def _pages(self, server: Retrier, group: Group) -> Iterator[list[Any]]:
         head = "XPENDING", *group.where, "IDLE", 1  # leaves out the retries that are not due

@@ -5,6 +5,7 @@ the deadlines and leads the stop, so neither depends on the network.
 """
 
 import asyncio
+import dataclasses
 import math
 import threading
 import time
@@ -100,6 +101,9 @@ class Worker:
     def _join_and_read(self, link: Link) -> None:
         state = self._state
         server = Retrier(link, lambda: state.stopping, state.observe, waits_for_memory=True)
+        reads = dataclasses.replace(
+            server, observe=self._orphans.observe_read, before_try=lambda: self._orphans.search_if_due(server)
+        )
         try:
             for group in state.groups.values():
                 group.join(server)
@@ -108,12 +112,12 @@ class Worker:
             host, port = link.address
             state.log(INFO, "worker started", server=f"{host}:{port}" if port else host)
             while not state.stopping:
-                self._read(server)
+                self._read(server, reads)
         except RedisError as error:
             if not server.retryable(error):  # else a stop has ended the retries
                 raise
 
-    def _read(self, server: Retrier) -> None:
+    def _read(self, server: Retrier, reads: Retrier) -> None:
         state = self._state
         streams, count = state.await_room()
         if not streams:
@@ -124,10 +128,8 @@ class Worker:
         block_ms = 50 if self._settings.until_empty or len(streams) < len(state.groups) else 500
         head = "XREADGROUP", "GROUP", self._settings.group, state.consumer, "MAXCOUNT", count, "MAXSIZE", _READ_BYTES
         asked_at = time.monotonic()
-        tail = "BLOCK", block_ms, "WITHRECEIPTS", "STREAMS", *streams, *">" * len(streams)
-        reply = self._orphans.read(server, *head, *tail)
+        reply = reads.call(*head, "BLOCK", block_ms, "WITHRECEIPTS", "STREAMS", *streams, *">" * len(streams))
         batch = [Delivery(state.groups[name], entry, asked_at) for name, entries in reply or [] for entry in entries]
-        self._orphans.arrived(batch)
         state.admit(batch)
         if state.stopping:
             for delivery in batch:

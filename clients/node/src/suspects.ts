@@ -1,0 +1,76 @@
+import { SilenceError } from "./connection";
+import type { Group } from "./group";
+import { isError, type Link } from "./link";
+
+const SILENCES = 3; // after so many, a message and its neighbours are tested
+const TESTING_MS = 1000; // of one search; a test that falls silent takes longer
+const MAX_SUSPECTS = 10_000; // nothing else is forgotten, and forgetting only repeats tests
+
+export type Orphan = [id: string, receipt: string];
+
+interface Suspect {
+  silences: number;
+  tested?: boolean;
+  large?: boolean; // its test fell silent
+  left?: string; // the receipt of the delivery that is left to VISIBILITY
+}
+
+function keyOf(group: Group, id: string): string {
+  return `${id} ${group.stream}`;
+}
+
+/**
+ * Finds the messages that the network cannot carry. They would be read first for ever, and block all others, so they
+ * are left to VISIBILITY. Until each message of a lost reply is tested, all are given back together: the parts of a
+ * reply would hold up several workers.
+ */
+export class Suspects {
+  readonly #messages = new Map<string, Suspect>();
+
+  isLeft(group: Group, [id, receipt]: Orphan): boolean {
+    return this.#messages.get(keyOf(group, id))?.left === receipt;
+  }
+
+  /** Takes the deliveries that were lost in a silence, and returns those to give back. */
+  async sift(link: Link, group: Group, lost: Orphan[]): Promise<Orphan[]> {
+    if (this.#messages.size > MAX_SUSPECTS) this.#messages.clear();
+    const suspects = lost.map(([id]) => this.#of(group, id));
+    for (const suspect of suspects) suspect.silences++;
+    const suspected = suspects.some((suspect) => suspect.large || suspect.silences >= SILENCES);
+    if (!suspected || !(await this.#test(link, group, lost))) return lost;
+    for (const [i, [id, receipt]] of lost.entries()) {
+      if (!suspects[i].large) continue;
+      suspects[i].left = receipt;
+      const fix = "check the MTU of the network";
+      group.log("warn", "message never arrives, and is left to VISIBILITY", { id, fix });
+    }
+    return lost.filter((_, i) => !suspects[i].large);
+  }
+
+  #of(group: Group, id: string): Suspect {
+    const suspect = this.#messages.get(keyOf(group, id)) ?? { silences: 0 };
+    this.#messages.set(keyOf(group, id), suspect);
+    return suspect;
+  }
+
+  /** Fetches the untested messages one by one, and reports whether it has finished in time. */
+  async #test(link: Link, group: Group, lost: Orphan[]): Promise<boolean> {
+    const [extended] = await link.send([["XDELIVERY", ...group.where, "EXTEND", "IDS", lost.length, ...lost.flat()]]);
+    if (isError(extended)) return false; // the give-back reports it
+    const end = performance.now() + TESTING_MS;
+    for (const [id] of lost) {
+      const suspect = this.#of(group, id);
+      if (suspect.tested) continue;
+      const [reply] = await link.send([["XRANGE", group.stream, id, id]]); // a claim would spend an attempt
+      const silent = reply instanceof SilenceError;
+      if (isError(reply) && !silent) {
+        group.log("warn", "cannot test a message whose reply was lost", { id, error: reply });
+        return false;
+      }
+      suspect.tested = true;
+      suspect.large = silent;
+      if (silent || performance.now() > end) return false;
+    }
+    return true;
+  }
+}
