@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	suspectSilences = 3           // after so many, a message and its neighbours are tested
-	testingTime     = time.Second // of one search; a test that falls silent takes longer
+	suspectSilences = 2           // after so many, a message and its neighbours are tested
+	maxMisses       = 2           // a single test may fall silent for other reasons
+	testingTime     = time.Second // of one search
 	maxSuspects     = 10_000      // nothing else is forgotten, and forgetting only repeats tests
 )
 
@@ -18,16 +19,19 @@ const (
 // all are given back together: the parts of a reply would hold up several workers.
 type suspects struct {
 	messages map[streamID]*suspect
+	anyLeft  bool
 }
 
 type streamID struct{ stream, id string }
 
 type suspect struct {
-	silences int
-	tested   bool
-	large    bool   // its test fell silent
+	silences int    // of reads
+	misses   int    // tests that fell silent
+	arrived  bool   // in a test
 	left     string // the receipt of the delivery that is left to VISIBILITY
 }
+
+func (m *suspect) isLarge() bool { return m.misses >= maxMisses }
 
 func isSilence(err error) bool {
 	var failure net.Error
@@ -48,23 +52,28 @@ func (s *suspects) of(d *delivery) *suspect {
 }
 
 // sift takes the deliveries of one stream that were lost in a silence, and returns those to give back.
-func (s *suspects) sift(ctx context.Context, l *link, lost []*delivery) []*delivery {
+func (s *suspects) sift(ctx context.Context, l *link, lost []*delivery, mayTest bool) []*delivery {
 	if s.messages == nil || len(s.messages) > maxSuspects {
 		s.messages = map[streamID]*suspect{}
 	}
 	suspected := false
+	var untested []*delivery
 	for _, d := range lost {
 		m := s.of(d)
 		m.silences++
-		suspected = suspected || m.large || m.silences >= suspectSilences
+		suspected = suspected || m.silences >= suspectSilences
+		if !m.arrived && !m.isLarge() {
+			untested = append(untested, d)
+		}
 	}
-	if !suspected || !s.test(ctx, l, lost) {
+	if len(untested) > 0 && (!suspected || !mayTest || !s.test(ctx, l, lost, untested)) {
 		return lost
 	}
 	var rest []*delivery
 	for _, d := range lost {
-		if m := s.of(d); m.large {
+		if m := s.of(d); m.isLarge() {
 			m.left = d.receipt
+			s.anyLeft = true
 			d.source.log.Warn("message never arrives, and is left to VISIBILITY",
 				"id", d.id, "fix", "check the MTU of the network")
 		} else {
@@ -74,25 +83,23 @@ func (s *suspects) sift(ctx context.Context, l *link, lost []*delivery) []*deliv
 	return rest
 }
 
-// test fetches the untested messages one by one, and reports whether it has finished in time.
-func (s *suspects) test(ctx context.Context, l *link, lost []*delivery) bool {
+// test fetches the untested messages one by one, and reports whether all have arrived in time.
+func (s *suspects) test(ctx context.Context, l *link, lost, untested []*delivery) bool {
 	if _, err := l.once(ctx, deliveryCommand("EXTEND", lost)...); err != nil {
 		return false // the give-back reports it
 	}
 	end := time.Now().Add(testingTime)
-	for _, d := range lost {
-		m := s.of(d)
-		if m.tested {
-			continue
-		}
+	for _, d := range untested {
 		_, err := l.once(ctx, "xrange", d.source.stream, d.id, d.id) // a claim would spend an attempt
-		if err != nil && !isSilence(err) {
+		switch {
+		case err == nil:
+			s.of(d).arrived = true
+		case isSilence(err):
+			s.of(d).misses++
+		default:
 			d.source.log.Warn("cannot test a message whose reply was lost", "id", d.id, "error", err)
-			return false
 		}
-		m.tested = true
-		m.large = err != nil
-		if m.large || time.Now().After(end) {
+		if err != nil || time.Now().After(end) {
 			return false
 		}
 	}

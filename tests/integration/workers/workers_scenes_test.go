@@ -69,6 +69,12 @@ var workerScenes = [][]struct {
 		{"two large", (*workerScene).twoLarge, libraryKinds},
 	},
 	{
+		{"other stream first", (*workerScene).otherStreamFirst, libraryKinds},
+	},
+	{
+		{"long pending list", (*workerScene).longPendingList, libraryKinds},
+	},
+	{
 		{"spell of cuts", (*workerScene).spellOfCuts, libraryKinds},
 		{"arrives at last", (*workerScene).arrivesAtLast, libraryKinds},
 	},
