@@ -8,9 +8,8 @@ import (
 
 const (
 	// A read may stay blocked at the server after its connection has broken, but not for orphanWait.
-	orphanWait    = time.Second
-	orphanPage    = 1000
-	minOrphanPage = 8
+	orphanWait = time.Second
+	orphanPage = 1000
 )
 
 // orphans gives back the messages of reads whose replies were lost. They would otherwise fail an
@@ -22,9 +21,6 @@ type orphans struct {
 	mu       sync.Mutex
 	failedAt time.Time // of the last read that failed; zero: no search is owed
 	searched bool      // once since then
-	silent   bool      // that read timed out
-	silences int       // of all reads
-	suspects suspects
 }
 
 // noteRead notes the error of a read. The caller holds mu.
@@ -32,10 +28,6 @@ func (o *orphans) noteRead(err error) {
 	if err != nil && o.w.retryable(err) {
 		o.failedAt = time.Now()
 		o.searched = false
-		o.silent = isSilence(err)
-		if o.silent {
-			o.silences++
-		}
 	}
 }
 
@@ -84,12 +76,8 @@ func (o *orphans) search(ctx context.Context, l *link) error {
 	for _, d := range o.w.slots.all() {
 		known[d.receipt] = true
 	}
-	// The messages of later streams would wait for a test. So only the last may test, and streams
-	// take turns in that place.
-	sources := o.w.sources
-	for i := range sources {
-		s := sources[(i+o.silences)%len(sources)]
-		if err := o.giveBack(ctx, l, s, known, i == len(sources)-1); o.w.retryable(err) {
+	for _, s := range o.w.sources {
+		if err := o.giveBack(ctx, l, s, known); o.w.retryable(err) {
 			return err
 		} else if err != nil {
 			s.log.Warn("cannot look for messages whose reply was lost", "error", err)
@@ -103,40 +91,27 @@ func (o *orphans) search(ctx context.Context, l *link) error {
 	return nil
 }
 
-// page returns the number of rows to ask for. Messages that are left to VISIBILITY must not make the
-// reply longer than without them, because the network may drop it too.
-func (o *orphans) page() int {
-	if !o.suspects.anyLeft {
-		return orphanPage
-	}
-	return min(max(o.w.concurrency, minOrphanPage), orphanPage)
-}
-
 // giveBack ends the worker's deliveries in one stream whose receipts are not known. A waiting retry
 // has no receipt, and IDLE leaves out those that are not due.
-func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[string]bool, mayTest bool) error {
-	page := o.page()
+func (o *orphans) giveBack(ctx context.Context, l *link, s *source, known map[string]bool) error {
 	var found []*delivery
 	for start, more := "-", true; more; {
 		reply, err := l.once(ctx, "xpending", s.stream, s.group, "IDLE", 1,
-			start, "+", page, o.w.consumer, "WITHRECEIPTS")
+			start, "+", orphanPage, o.w.consumer, "WITHRECEIPTS")
 		if err != nil {
 			return err
 		}
 		rows := as[[]any](reply)
-		more = len(rows) == page
+		more = len(rows) == orphanPage
 		for _, row := range rows {
 			var parts [5]any
 			copy(parts[:], as[[]any](row))
 			id, receipt := as[string](parts[0]), as[string](parts[4])
 			start = "(" + id
-			if receipt != "" && !known[receipt] && !o.suspects.isLeft(s.stream, id, receipt) {
+			if receipt != "" && !known[receipt] {
 				found = append(found, &delivery{source: s, id: id, receipt: receipt})
 			}
 		}
-	}
-	if o.silent {
-		found = o.suspects.sift(ctx, l, found, mayTest)
 	}
 	if len(found) == 0 {
 		return nil

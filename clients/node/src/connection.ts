@@ -33,9 +33,6 @@ export interface Caller {
   wrote(commands: Command[], replies: unknown[]): void;
 }
 
-/** Ends a connection on which no byte has arrived for too long. */
-export class SilenceError extends Error {}
-
 /** A connection that ends with its first failure. While it is idle, it lets the process exit. */
 export class Connection {
   failure?: Error;
@@ -123,7 +120,7 @@ export class Connection {
       left -= WATCH_MS;
       if (left >= 0) return;
       this.#discardUnsent();
-      this.close(new SilenceError(`no reply within ${timeout} ms`));
+      this.close(new Error(`no reply within ${timeout} ms`));
     }, WATCH_MS);
   }
 

@@ -42,7 +42,7 @@ export class Reader {
     this.#reads = new Retrier(link, {
       ...rules,
       observe: (error, failures) => {
-        if (error) this.#orphans.readFailed(error);
+        if (error) this.#orphans.readFailed();
         state.observe(error, failures);
       },
       beforeRetry: () => this.#orphans.search(this.#server),

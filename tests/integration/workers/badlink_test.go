@@ -18,7 +18,6 @@ type badLink struct {
 	cut     atomic.Bool  // all connections are silent, new ones too
 
 	breaks atomic.Pointer[func([]byte) bool] // reports whether a connection ends in place of these bytes
-	hushes atomic.Bool                       // it falls silent instead
 }
 
 func startBadLink(t *testing.T, serverAddr string, perByte time.Duration) *badLink {
@@ -54,10 +53,7 @@ func (l *badLink) carry(to, from net.Conn, drops int64) {
 			return
 		}
 		if breaks := l.breaks.Load(); breaks != nil && (*breaks)(buffer[:n]) {
-			if !l.hushes.Load() {
-				return
-			}
-			silent = true
+			return
 		}
 		silent = silent || l.cut.Load() || l.drops.Load() != drops
 		if !silent {

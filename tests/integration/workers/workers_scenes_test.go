@@ -54,27 +54,6 @@ var workerScenes = [][]struct {
 		{"many cuts", (*workerScene).manyCuts, workerKinds},
 	},
 	{
-		{"never arrives", (*workerScene).neverArrives, workerKinds},
-	},
-	{
-		{"neighbours survive", (*workerScene).neighboursSurvive, libraryKinds},
-	},
-	{
-		{"cut after silences", (*workerScene).cutAfterSilences, libraryKinds},
-	},
-	{
-		{"silences pass", (*workerScene).silencesPass, libraryKinds},
-	},
-	{
-		{"two large", (*workerScene).twoLarge, libraryKinds},
-	},
-	{
-		{"other stream first", (*workerScene).otherStreamFirst, libraryKinds},
-	},
-	{
-		{"long pending list", (*workerScene).longPendingList, libraryKinds},
-	},
-	{
 		{"spell of cuts", (*workerScene).spellOfCuts, libraryKinds},
 		{"arrives at last", (*workerScene).arrivesAtLast, libraryKinds},
 	},
