@@ -167,6 +167,9 @@ func (m *memoryRun) restart(t *testing.T, nodes []*kit.Process, saved bool) {
 // retry and a short error: see docs/reference/storage.md.
 const pendingBytes = 300
 
+// dueBytes is what delayed entries can add while they move to bundles, if many fall due at once.
+const dueBytes = 1536 << 10
+
 // check fails if a server is gone, or far above maxmemory. Workers go on at that limit, so their
 // pending entries come on top.
 func (m *memoryRun) check(nodes []*kit.Process, after string) {
@@ -176,6 +179,9 @@ func (m *memoryRun) check(nodes []*kit.Process, after string) {
 		pending += int(n)
 	}
 	allowed := max(m.limitBytes*3/2, m.limitBytes*5/4+pending*pendingBytes)
+	if m.OnDisk && m.Delays {
+		allowed += dueBytes
+	}
 	if m.LargeNodes > 1 {
 		allowed *= 2
 	}
