@@ -43,7 +43,7 @@ func TestSwitchUnderSentinel(t *testing.T) {
 	sentinel := kit.StartFromFile(t, redis, "sentinel monitor jobs "+strings.Join(old.ReplicaOf()[1:], " ")+" 2", "--sentinel")
 	sentinel.Client().Want("+OK", "SENTINEL", "DEBUG", "publish-period", "50")
 	next := kit.StartFromFile(t, kit.Binary, "", "--requirepass", "own")
-	r, c := old.Client(), next.Client()
+	r := old.Client()
 	r.Want("+OK", moverOfManual(t)...)
 	r.Want("+OK", "ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@read", "+@write")
 	r.Want("+OK", "SET", "job", "1", "EX", "1000")
@@ -59,6 +59,7 @@ func TestSwitchUnderSentinel(t *testing.T) {
 	}
 	importSays(t, 1, []string{old.Addr, "--to", next.Addr}, next.Addr+" asks for a password: give --to-password")
 	followBy(t, sentinel, next, with()...)
+	c := next.Client() // it has ten seconds for its login
 	c.Want("+OK", "AUTH", "own")
 	untilLinked(c)
 	importSays(t, 0, with(sentinel.Addr, "--verify"), "1 keys compared")
