@@ -2,8 +2,10 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -32,6 +34,7 @@ type link struct {
 	node    *redis.Client // the node of a cluster whose options private has
 	timeout time.Duration // for a whole round trip, with dial and login; 0: none
 	server  atomic.Value  // the address of the last connection, as a string
+	late    lateReads
 }
 
 // client returns the link's private client. It falls back to the caller's client if that does not
@@ -78,6 +81,7 @@ func (l *link) send(ctx context.Context, commands [][]any) ([]*redis.Cmd, error)
 	if err != nil {
 		return nil, err
 	}
+	l.late.note(commands)
 	private := l.private
 	watch := l.w.watchLeader(l.node, func() { _ = private.Close() }) // this ends the wait for a reply
 	replies, err := l.roundTrip(ctx, c, commands)
@@ -165,15 +169,17 @@ func (l *link) watching(dial dialer, silence time.Duration) dialer {
 			return nil, err
 		}
 		l.server.Store(fmt.Sprint(conn.RemoteAddr()))
-		return &watchedConn{Conn: conn, silence: silence}, nil
+		return &watchedConn{Conn: conn, silence: silence, late: &l.late}, nil
 	}
 }
 
 // watchedConn renews its deadline whenever bytes move, so a large message passes a slow network.
 type watchedConn struct {
 	net.Conn
-	silence time.Duration
-	waiting atomic.Bool // a request lacks its reply, or a part of it
+	silence  time.Duration
+	late     *lateReads
+	waiting  atomic.Bool // a request lacks its reply, or a part of it
+	timedOut atomic.Bool // the wait for a reply has ended in silence
 }
 
 func (c *watchedConn) Read(p []byte) (int, error) {
@@ -181,6 +187,7 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 	c.waiting.Store(true)
 	n, err := c.Conn.Read(p)
 	c.waiting.Store(err != nil)
+	c.timedOut.Store(errors.Is(err, os.ErrDeadlineExceeded))
 	return n, err
 }
 
@@ -197,20 +204,10 @@ func (c *watchedConn) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-// Close discards an unanswered request. The kernel would else send it after an outage, and a read
-// would then take messages that nobody receives.
+// Close leaves the fate of an unanswered request to lateReads.
 func (c *watchedConn) Close() error {
 	if c.waiting.Load() {
-		discardAtClose(c.Conn)
+		return c.late.abandon(c.Conn, c.timedOut.Load())
 	}
 	return c.Conn.Close()
-}
-
-func discardAtClose(conn net.Conn) {
-	switch c := conn.(type) {
-	case interface{ SetLinger(seconds int) error }:
-		_ = c.SetLinger(0) // a closed socket has nothing to discard
-	case interface{ NetConn() net.Conn }: // TLS
-		discardAtClose(c.NetConn())
-	}
 }

@@ -70,6 +70,7 @@ func (w *worker) settle(ctx context.Context, l *link, batch []*delivery) (err er
 			return err
 		})
 	}
+	l.late.release(err == nil)
 	return err
 }
 

@@ -42,6 +42,7 @@ export class Connection {
   readonly #ready: Promise<void>;
   readonly #requests = new Set<(error: Error) => void>(); // each function fails a running request
   #watchdog?: NodeJS.Timeout;
+  #reading = false; // the last request takes messages
 
   constructor(options: RedisOptions) {
     this.#redis = new Redis({ ...options, ...OWN_OPTIONS });
@@ -98,6 +99,7 @@ export class Connection {
   }
 
   #write(commands: Command[]): Promise<unknown[]> {
+    this.#reading = commands[0]?.[0] === "XREADGROUP";
     this.#redis.stream.cork();
     const replies = commands.map(([name, ...words]) => this.#redis.callBuffer(name, words).catch((e: unknown) => e));
     this.#redis.stream.uncork();
@@ -119,7 +121,7 @@ export class Connection {
       last = now;
       left -= WATCH_MS;
       if (left >= 0) return;
-      this.#discardUnsent();
+      if (this.#reading) this.#discardUnsent(); // a late outcome saves its job from a second run
       this.close(new Error(`no reply within ${timeout} ms`));
     }, WATCH_MS);
   }

@@ -16,46 +16,151 @@ import (
 // TestClosedConnectionReadsNothing drops all packets to the server until the workers have given up
 // their reads. The kernel must not send those reads afterwards: nobody would get their messages.
 func TestClosedConnectionReadsNothing(t *testing.T) {
-	suite.Long(t, "connections time out")
 	t.Parallel()
+	o := newOutage(t)
+	o.startWorkers("SLOTS=2")
+	o.drop("dport { " + o.port + ", " + o.tlsPort + " }")
+	kit.Until(t, "the workers close their connections", func() bool { return o.sockets("established") == "" })
+	for s, w := range o.workers {
+		w.Kill()
+		s.add("a")
+	}
+	o.end()
+	o.wantPending(0)
+}
+
+// TestAcknowledgementOutlivesItsWorker ends workers during an outage. The kernel still delivers
+// their acknowledgements, so no finished job runs again. With one slot, Go sends a read along.
+func TestAcknowledgementOutlivesItsWorker(t *testing.T) {
+	t.Parallel()
+	for _, slots := range []string{"SLOTS=1", "SLOTS=2"} {
+		t.Run(slots, func(t *testing.T) {
+			t.Parallel()
+			o := newOutage(t)
+			o.startWorkers(slots)
+			o.startSecondJobs()
+			o.drop("dport { " + o.port + ", " + o.tlsPort + " }")
+			for s := range o.workers {
+				s.open("b")
+			}
+			for s := range o.workers {
+				if s.kind == "work" {
+					s.await("trying again")
+				} else {
+					s.await("waiting for the server")
+				}
+			}
+			for _, w := range o.workers {
+				w.Kill()
+			}
+			o.end()
+			o.wantPending(0)
+		})
+	}
+}
+
+// TestRepeatedAcknowledgementEndsItsRead silences only the connections that busy workers have. Once
+// a new one has carried the acknowledgement, the read that Go sent along must be gone.
+func TestRepeatedAcknowledgementEndsItsRead(t *testing.T) {
+	t.Parallel()
+	o := newOutage(t)
+	o.startWorkers("SLOTS=1")
+	o.startSecondJobs()
+	var ports []string
+	for line := range strings.Lines(o.sockets("established")) {
+		ports = append(ports, kit.PortIn(strings.Fields(line)[2]))
+	}
+	o.drop("sport { " + strings.Join(ports, ", ") + " }")
+	for s := range o.workers {
+		s.open("b")
+	}
+	for s := range o.workers {
+		s.awaitPending(0)
+		s.add("c")
+	}
+	for s, w := range o.workers {
+		s.await("start c")
+		w.Kill()
+		s.add("d")
+	}
+	o.end()
+	o.wantPending(1)
+}
+
+// outage is a server and a worker of each kind, in a network that can drop their packets.
+type outage struct {
+	t             *testing.T
+	server        *kit.Process
+	port, tlsPort string
+	authority     string // the path of its certificate
+	workers       map[*workerScene]*suite.Process
+}
+
+func newOutage(t *testing.T) *outage {
+	suite.Long(t, "connections time out")
 	kit.NeedPythonLibrary(t)
 	kit.NeedNodeLibrary(t)
 	enterOwnNetwork(t)
 	certs := kit.NewCertificates(t)
-	tlsPort := kit.FreePort(t)
-	p := kit.StartTCP(t, kit.PlainBinary, append(certs.Flags(tlsPort), "--tls-auth-clients", "no")...)
-	workers := map[*workerScene]*suite.Process{}
+	o := &outage{t: t, tlsPort: kit.FreePort(t), authority: certs.Path("ca.crt")}
+	o.server = kit.StartTCP(t, kit.PlainBinary, append(certs.Flags(o.tlsPort), "--tls-auth-clients", "no")...)
+	o.port = kit.PortIn(o.server.Addr)
+	return o
+}
+
+func (o *outage) startWorkers(slots string) {
+	o.workers = map[*workerScene]*suite.Process{}
 	for _, kind := range append([]string{"tls"}, workerKinds...) {
-		s := newWorkerScene(t, kind, func() *kit.Process { return p }, p.Addr)
+		s := newWorkerScene(o.t, kind, func() *kit.Process { return o.server }, o.server.Addr)
 		s.allowAll()
 		if kind == "tls" {
-			workers[s] = s.launch(nil, kit.PlainBinary, "work", s.stream, "g",
-				"--addr", "rediss://127.0.0.1:"+tlsPort, "--cacert", certs.Path("ca.crt"), "--", "true")
-		} else {
-			workers[s] = s.start()
+			s.kind = "work"
+			s.flags = []string{"--addr", "rediss://127.0.0.1:" + o.tlsPort, "--cacert", o.authority}
 		}
+		o.workers[s] = s.start(slots)
 	}
-	for s := range workers {
+	for s := range o.workers {
 		s.await("worker started")
 	}
+}
 
-	port := kit.PortIn(p.Addr)
-	noSockets := func(state string) bool {
-		<-time.After(200 * time.Millisecond) // each look starts a program
-		return outputOf(t, "ss -Htn state "+state+" dport "+port+" or dport "+tlsPort) == ""
-	}
-	outputOf(t, "nft add table inet cut; add chain inet cut in { type filter hook input priority 0; };"+
-		" add rule inet cut in tcp dport { "+port+", "+tlsPort+" } drop")
-	kit.Until(t, "the workers close their connections", func() bool { return noSockets("established") })
-	for s, w := range workers {
-		w.Kill()
+// startSecondJobs leaves each worker with the job b, and with a connection for acknowledgements.
+func (o *outage) startSecondJobs() {
+	for s := range o.workers {
+		s.open("a")
 		s.add("a")
 	}
-	outputOf(t, "nft delete table inet cut")
-	kit.Until(t, "the kernel has nothing to send", func() bool { return noSockets("fin-wait-1") })
-	for s := range workers {
-		if pending := s.do("XPENDING", s.stream, "g", "-", "+", "1"); len(pending.Elems) > 0 {
-			t.Errorf("%s: a closed connection has read %v", s.kind, pending)
+	for s := range o.workers {
+		s.await("start a")
+		s.awaitPending(0)
+		s.add("b")
+	}
+	for s := range o.workers {
+		s.await("start b")
+	}
+}
+
+// sockets lists the clients' sockets in a state.
+func (o *outage) sockets(state string) string {
+	<-time.After(200 * time.Millisecond) // each look starts a program
+	return outputOf(o.t, "ss -Htn state "+state+" dport "+o.port+" or dport "+o.tlsPort)
+}
+
+func (o *outage) drop(match string) {
+	outputOf(o.t, "nft add table inet cut; add chain inet cut in { type filter hook input priority 0; };"+
+		" add rule inet cut in tcp "+match+" drop")
+}
+
+func (o *outage) end() {
+	outputOf(o.t, "nft delete table inet cut")
+	kit.Until(o.t, "the kernel has nothing to send", func() bool { return o.sockets("fin-wait-1") == "" })
+}
+
+func (o *outage) wantPending(n int) {
+	o.t.Helper()
+	for s := range o.workers {
+		if pending := s.do("XPENDING", s.stream, "g", "-", "+", "9"); len(pending.Elems) != n {
+			o.t.Errorf("%s has pending %v, want %d messages", s.stream, pending, n)
 		}
 	}
 }

@@ -256,6 +256,7 @@ type workerScene struct {
 	kind, addrs, stream, gates string
 	user, password             string
 	lower                      []string // streams of lower priority
+	flags                      []string // of `streamd work`
 	leader                     func() *kit.Process
 	added                      int
 	out                        suite.Log // of all workers
@@ -334,6 +335,7 @@ func (s *workerScene) start(options ...string) *suite.Process {
 	}
 	first, _, _ := strings.Cut(s.addrs, ",")
 	args := []string{"work", s.stream, "g", "--addr", "redis://" + s.user + ":" + s.password + "@" + first, "--later", "1h"}
+	args = append(args, s.flags...)
 	for _, stream := range s.lower {
 		args = append(args, "--lower-priority", stream)
 	}
