@@ -14,6 +14,7 @@ import (
 // reloadWith gives a server of kit.StartFromFile another file, and waits until it has read it.
 func reloadWith(t *testing.T, p *kit.Process, text string) {
 	t.Helper()
+	p.InLog("msg=ready") // a server with a password also answers while it loads, and then reloads nothing
 	if err := os.WriteFile(p.Args[0], []byte(text+"slowlog-max-len 77\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
