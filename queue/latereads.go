@@ -5,13 +5,18 @@ import (
 	"sync/atomic"
 )
 
-// lateReads decides what becomes of a link's unanswered request. After an outage the kernel still
-// sends it, even for a process that has ended. A late outcome saves its job from a second run, but
-// a late read takes messages that nobody receives.
+// lateReads keeps the socket of a link's read that has ended in silence. After an outage the kernel
+// still sends that read, which would take messages that nobody receives. A reset discards it, but
+// must wait for the network: it is sent only once, and the server would keep the connection.
 type lateReads struct {
-	reads   atomic.Bool              // the current request ends with a read
-	settles atomic.Bool              // outcomes come before that read
-	kept    atomic.Pointer[net.Conn] // a silent connection with both
+	reads   atomic.Bool // the current request ends with a read
+	settles atomic.Bool // outcomes come before that read
+	kept    atomic.Pointer[silentConn]
+}
+
+type silentConn struct {
+	net.Conn
+	settles bool
 }
 
 // note is called before each request.
@@ -20,37 +25,35 @@ func (r *lateReads) note(commands [][]any) {
 	r.settles.Store(len(commands) > 1)
 }
 
-// abandon ends a connection that lacks a reply. It discards a read that is alone. A silent
-// connection that also has outcomes ends for the server, but its socket is kept until release.
-func (r *lateReads) abandon(conn net.Conn, silent bool) error {
-	if !r.reads.Load() {
-		return conn.Close()
-	}
-	if !r.settles.Load() {
-		discardAtClose(conn)
-	} else if silent && shutDown(conn) && r.kept.CompareAndSwap(nil, &conn) {
-		return nil
-	}
-	return conn.Close()
+// keep ends a silent connection for the server, and reports whether it keeps the socket.
+func (r *lateReads) keep(conn net.Conn) bool {
+	return r.reads.Load() && shutDown(conn) && r.kept.CompareAndSwap(nil, &silentConn{conn, r.settles.Load()})
 }
 
-// release closes the kept socket, and discards its request if another connection has carried the
-// outcomes. If its read has arrived by now, the search for orphans finds those messages, because
-// the reader waits for the slots of the outcomes.
-func (r *lateReads) release(settled bool) {
+// reconnected discards a read that is alone. Outcomes must first arrive on the new connection,
+// because late ones still save their jobs from a second run.
+func (r *lateReads) reconnected() {
+	if conn := r.kept.Load(); conn != nil && !conn.settles {
+		r.release(true)
+	}
+}
+
+// release closes the kept socket. If its read has arrived by now, the search for orphans finds
+// those messages.
+func (r *lateReads) release(discard bool) {
 	conn := r.kept.Swap(nil)
 	if conn == nil {
 		return
 	}
-	if settled {
-		discardAtClose(*conn)
+	if discard {
+		discardAtClose(conn.Conn)
 	}
-	_ = (*conn).Close() // no reply is awaited
+	_ = conn.Close() // no reply is awaited
 }
 
 func discardAtClose(conn net.Conn) {
 	switch c := conn.(type) {
-	case interface{ SetLinger(seconds int) error }:
+	case *net.TCPConn:
 		_ = c.SetLinger(0) // a closed socket has nothing to discard
 	case interface{ NetConn() net.Conn }: // TLS
 		discardAtClose(c.NetConn())

@@ -168,6 +168,7 @@ func (l *link) watching(dial dialer, silence time.Duration) dialer {
 		if err != nil {
 			return nil, err
 		}
+		l.late.reconnected()
 		l.server.Store(fmt.Sprint(conn.RemoteAddr()))
 		return &watchedConn{Conn: conn, silence: silence, late: &l.late}, nil
 	}
@@ -178,21 +179,17 @@ type watchedConn struct {
 	net.Conn
 	silence  time.Duration
 	late     *lateReads
-	waiting  atomic.Bool // a request lacks its reply, or a part of it
 	timedOut atomic.Bool // the wait for a reply has ended in silence
 }
 
 func (c *watchedConn) Read(p []byte) (int, error) {
 	_ = c.SetReadDeadline(time.Now().Add(c.silence)) // some tunnels have no deadlines
-	c.waiting.Store(true)
 	n, err := c.Conn.Read(p)
-	c.waiting.Store(err != nil)
 	c.timedOut.Store(errors.Is(err, os.ErrDeadlineExceeded))
 	return n, err
 }
 
 func (c *watchedConn) Write(p []byte) (written int, err error) {
-	c.waiting.Store(true)
 	for piece := range slices.Chunk(p, 64<<10) {
 		_ = c.SetWriteDeadline(time.Now().Add(c.silence))
 		n, err := c.Conn.Write(piece)
@@ -204,10 +201,10 @@ func (c *watchedConn) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-// Close leaves the fate of an unanswered request to lateReads.
+// Close leaves the socket of a silent read to lateReads.
 func (c *watchedConn) Close() error {
-	if c.waiting.Load() {
-		return c.late.abandon(c.Conn, c.timedOut.Load())
+	if c.timedOut.Load() && c.late.keep(c.Conn) {
+		return nil
 	}
 	return c.Conn.Close()
 }

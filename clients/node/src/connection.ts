@@ -1,4 +1,5 @@
 import { Redis, type RedisOptions } from "ioredis";
+import type { LateRead } from "./late";
 import type { Command } from "./values";
 
 const WATCH_MS = 100;
@@ -43,8 +44,12 @@ export class Connection {
   readonly #requests = new Set<(error: Error) => void>(); // each function fails a running request
   #watchdog?: NodeJS.Timeout;
   #reading = false; // the last request takes messages
+  #silent = false;
 
-  constructor(options: RedisOptions) {
+  constructor(
+    options: RedisOptions,
+    private readonly late?: LateRead,
+  ) {
     this.#redis = new Redis({ ...options, ...OWN_OPTIONS });
     this.#redis.on("error", (error) => this.close(error)).on("end", () => this.close());
     this.#ready = this.#connect().catch((error: Error) => this.close(error));
@@ -87,7 +92,8 @@ export class Connection {
     if (this.failure) return;
     Reflect.deleteProperty(cause, "command"); // ioredis attaches a refused AUTH, with its password
     this.failure = cause;
-    this.#redis.disconnect();
+    if (this.late && this.#reading && this.#silent) this.late.keep(this.#redis);
+    else this.#redis.disconnect();
     for (const fail of this.#requests) fail(cause);
   }
 
@@ -99,6 +105,7 @@ export class Connection {
   }
 
   #write(commands: Command[]): Promise<unknown[]> {
+    this.late?.discard();
     this.#reading = commands[0]?.[0] === "XREADGROUP";
     this.#redis.stream.cork();
     const replies = commands.map(([name, ...words]) => this.#redis.callBuffer(name, words).catch((e: unknown) => e));
@@ -120,18 +127,8 @@ export class Connection {
       if (now.read > last.read || last === start) left = timeout + (now.sent - last.sent) / SLOWEST_UPLOAD;
       last = now;
       left -= WATCH_MS;
-      if (left >= 0) return;
-      if (this.#reading) this.#discardUnsent(); // a late outcome saves its job from a second run
-      this.close(new Error(`no reply within ${timeout} ms`));
+      this.#silent = left < 0;
+      if (this.#silent) this.close(new Error(`no reply within ${timeout} ms`));
     }, WATCH_MS);
-  }
-
-  /** The kernel would else send a closed connection's read after an outage, and nobody would get its messages. */
-  #discardUnsent(): void {
-    try {
-      if (this.#redis.status === "ready") this.#redis.stream.resetAndDestroy();
-    } catch {
-      // Node resets only plain TCP connections.
-    }
   }
 }

@@ -13,20 +13,32 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// TestClosedConnectionReadsNothing drops all packets to the server until the workers have given up
-// their reads. The kernel must not send those reads afterwards: nobody would get their messages.
+// TestClosedConnectionReadsNothing silences the connections that idle workers have. Once they have
+// new ones, the kernel must not send the old reads: nobody would get their messages.
 func TestClosedConnectionReadsNothing(t *testing.T) {
 	t.Parallel()
 	o := newOutage(t)
-	o.startWorkers("SLOTS=2")
-	o.drop("dport { " + o.port + ", " + o.tlsPort + " }")
-	kit.Until(t, "the workers close their connections", func() bool { return o.sockets("established") == "" })
-	for s, w := range o.workers {
-		w.Kill()
-		s.add("a")
-	}
+	o.startWorkers("SLOTS=1")
+	old := o.connections()
+	o.drop(o.toServer())
+	o.awaitClosed()
+	o.drop(old)
+	o.wantNoLateRead()
+}
+
+// TestOutageLeavesNoConnection drops all but TCP's bare acknowledgements, so the server has nothing
+// to send again. It must still learn of each closed connection, which counts against maxclients.
+func TestOutageLeavesNoConnection(t *testing.T) {
+	t.Parallel()
+	o := newOutage(t)
+	o.startWorkers("SLOTS=1")
+	o.drop(o.toServer() + " tcp flags != ack")
+	o.awaitClosed()
 	o.end()
-	o.wantPending(0)
+	kit.Until(t, "the server closes them too", func() bool {
+		accepted := outputOf(t, "ss -Htn state established sport "+o.port+" or sport "+o.tlsPort)
+		return strings.Count(accepted, "127.0.0.1") == strings.Count(o.sockets("established"), "127.0.0.1")
+	})
 }
 
 // TestAcknowledgementOutlivesItsWorker ends workers during an outage. The kernel still delivers
@@ -39,7 +51,7 @@ func TestAcknowledgementOutlivesItsWorker(t *testing.T) {
 			o := newOutage(t)
 			o.startWorkers(slots)
 			o.startSecondJobs()
-			o.drop("dport { " + o.port + ", " + o.tlsPort + " }")
+			o.drop(o.toServer())
 			for s := range o.workers {
 				s.open("b")
 			}
@@ -66,25 +78,14 @@ func TestRepeatedAcknowledgementEndsItsRead(t *testing.T) {
 	o := newOutage(t)
 	o.startWorkers("SLOTS=1")
 	o.startSecondJobs()
-	var ports []string
-	for line := range strings.Lines(o.sockets("established")) {
-		ports = append(ports, kit.PortIn(strings.Fields(line)[2]))
-	}
-	o.drop("sport { " + strings.Join(ports, ", ") + " }")
+	o.drop(o.connections())
 	for s := range o.workers {
 		s.open("b")
 	}
 	for s := range o.workers {
 		s.awaitPending(0)
-		s.add("c")
 	}
-	for s, w := range o.workers {
-		s.await("start c")
-		w.Kill()
-		s.add("d")
-	}
-	o.end()
-	o.wantPending(1)
+	o.wantNoLateRead()
 }
 
 // outage is a server and a worker of each kind, in a network that can drop their packets.
@@ -146,9 +147,40 @@ func (o *outage) sockets(state string) string {
 	return outputOf(o.t, "ss -Htn state "+state+" dport "+o.port+" or dport "+o.tlsPort)
 }
 
+// drop replaces the rule for the packets that are dropped.
 func (o *outage) drop(match string) {
 	outputOf(o.t, "nft add table inet cut; add chain inet cut in { type filter hook input priority 0; };"+
-		" add rule inet cut in tcp "+match+" drop")
+		" flush chain inet cut in; add rule inet cut in tcp "+match+" drop")
+}
+
+func (o *outage) toServer() string { return "dport { " + o.port + ", " + o.tlsPort + " }" }
+
+// connections matches the workers' packets on the connections that exist.
+func (o *outage) connections() string {
+	var ports []string
+	for line := range strings.Lines(o.sockets("established")) {
+		ports = append(ports, kit.PortIn(strings.Fields(line)[2]))
+	}
+	return "sport { " + strings.Join(ports, ", ") + " }"
+}
+
+func (o *outage) awaitClosed() {
+	kit.Until(o.t, "the workers close their connections", func() bool { return o.sockets("established") == "" })
+}
+
+// wantNoLateRead gives each worker a job over a new connection, and ends both it and the outage.
+// Nobody may then take the next job.
+func (o *outage) wantNoLateRead() {
+	for s := range o.workers {
+		s.add("c")
+	}
+	for s, w := range o.workers {
+		s.await("start c")
+		w.Kill()
+		s.add("d")
+	}
+	o.end()
+	o.wantPending(1)
 }
 
 func (o *outage) end() {

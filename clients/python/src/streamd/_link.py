@@ -3,9 +3,7 @@
 import itertools
 import math
 import random
-import socket
 import ssl
-import struct
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -16,6 +14,7 @@ from typing import Any
 
 import redis
 
+from ._late import LateRead
 from ._server import Address, Server
 from ._values import Command
 
@@ -69,12 +68,6 @@ def _is_refusal(error: BaseException) -> bool:
     return isinstance(error, redis.BusyLoadingError | redis.AuthenticationError) or "max number of" in str(error)
 
 
-def _discard_at_close(sock: socket.socket) -> None:
-    """The kernel would else send a closed connection's read after an outage, and nobody would get its messages."""
-    with suppress(OSError):  # the read reports a broken socket
-        sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-
-
 class Link:
     """A connection to each leader that one thread uses."""
 
@@ -83,6 +76,7 @@ class Link:
         self.address: Address = server.dialer.address  # of the last request
         self.unanswered = 0  # so many commands at the end of the last request may have run without a reply
         self._connections: dict[Address, Any] = {}
+        self._late_read = LateRead()
 
     def send(self, commands: list[Command], timeout: float = SILENCE, deadline: float = math.inf) -> list[Any]:
         """Tries a pipeline once, and returns a reply or a RedisError for each command.
@@ -109,9 +103,11 @@ class Link:
             stream = _stream_of(commands[0])
             connection = self._connected(stream, deadline) if deadline < math.inf else self._connection(stream, timeout)
             connection.send_packed_command(chunks())
-            if commands[0][0] == "XREADGROUP":  # in advance, because redis-py closes the socket at a timeout
-                _discard_at_close(connection._sock)
-            if timeout < connection.socket_timeout and not connection.can_read(timeout):
+            self._late_read.discard()
+            reads = commands[0][0] == "XREADGROUP"
+            if (reads or timeout < connection.socket_timeout) and not connection.can_read(timeout):
+                if reads:
+                    self._late_read.keep(connection._sock)
                 raise redis.TimeoutError(f"no reply within {timeout} seconds")
             for _ in commands:
                 limit_wait()
@@ -122,7 +118,7 @@ class Link:
             if deadline < math.inf:
                 connection._sock.settimeout(connection.socket_timeout)
         except BaseException as error:
-            self.close()  # the next request must not read these replies, also after Ctrl-C
+            self._disconnect()  # the next request must not read these replies, also after Ctrl-C
             if not isinstance(error, redis.RedisError):
                 raise
             missing = len(commands) - len(replies)
@@ -130,7 +126,7 @@ class Link:
                 self.unanswered = missing
             replies += [error] * missing
         if any(map(self.retryable, replies)):
-            self.close()
+            self._disconnect()
             self.server.forget_leaders()
         return replies
 
@@ -180,6 +176,10 @@ class Link:
         return isinstance(reply, redis.ConnectionError | redis.TimeoutError)
 
     def close(self) -> None:
+        self._late_read.close()
+        self._disconnect()
+
+    def _disconnect(self) -> None:
         while self._connections:
             self._connections.popitem()[1].disconnect()
 
