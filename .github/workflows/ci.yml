@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      image: golang:1.26-bookworm # .ci/run installs Debian's packages
+      image: golang:1.27-bookworm # .ci/run installs Debian's packages
       # Torture makes network namespaces, and mounts file systems on loop devices.
       # Tests under a memory limit make cgroups beside that of the container.
       options: --privileged --cgroupns host --init --volume /dev:/dev
@@ -28,7 +28,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

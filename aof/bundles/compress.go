@@ -80,7 +80,7 @@ func (k *codec) compress(c Compression, dst, raw []byte) ([]byte, bool) {
 		return dst, false
 	case c == S2:
 		dst = slices.Grow(dst, s2.MaxEncodedLen(len(raw)))
-		dst = dst[:at+len(s2.Encode(dst[at:cap(dst)], raw))]
+		dst = dst[:at+len(s2.Encode(dst[at:cap(dst)], raw))] //nolint:staticcheck // S2 is part of the format
 	default:
 		e := k.encoders.Get().(*zstd.Encoder)
 		dst = e.EncodeAll(raw, dst)

@@ -22,6 +22,9 @@ type Lack struct {
 	Index uint64 // a snapshot of at least this index ends the Lack
 }
 
+// Error hides the embedded method, so that only the pointer is an error.
+func (l *Lack) Error() string { return l.LackError.Error() }
+
 // lackAt adds the index of a log entry to a journal.LackError, and passes other errors on.
 func lackAt(index uint64, err error) error {
 	if lack, ok := errors.AsType[*journal.LackError](err); ok {

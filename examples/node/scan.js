@@ -1,10 +1,7 @@
 // Adds the steps of 20 parcels. All steps of a parcel go to one partition, and so stay in order.
-const { gzipSync } = require("node:zlib");
+const { crc32 } = require("node:zlib");
 const { Queue } = require("streamd");
 const { connect, partitions } = require("./settings");
-
-// The trailer of gzip has this checksum. From Node 20.15 on, use zlib.crc32.
-const crc32 = (text) => gzipSync(text).subarray(-8).readUInt32LE();
 
 async function main() {
   const client = connect();

@@ -106,7 +106,7 @@ func (p *Packer) endBlock() {
 	if cap(p.out)-at < maxBytes {
 		p.out = slices.Grow(p.out, max(maxBytes, min(at, fullPackedBytes/4)))
 	}
-	n := len(s2.Encode(p.out[at+4:at+maxBytes], p.raw))
+	n := len(s2.Encode(p.out[at+4:at+maxBytes], p.raw)) //nolint:staticcheck // S2 is part of the format
 	p.out, p.raw = binary.LittleEndian.AppendUint32(p.out, uint32(n))[:at+4+n], p.raw[:0]
 }
 

@@ -1,10 +1,7 @@
 module github.com/streamd/streamd/tests/api
 
-go 1.26.0
+go 1.27.0
 
-require golang.org/x/exp v0.0.0-20250620022241-b7579e27df2b
+require golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
 
-require (
-	golang.org/x/tools v0.52.0 // indirect
-	golang.org/x/tools/go/packages/packagestest v0.1.1-deprecated // indirect
-)
+require golang.org/x/tools v0.54.0 // indirect

@@ -172,12 +172,9 @@ func TestGoRedisScanAndLocks(t *testing.T) {
 			pairs = append(pairs, want[i+1], i)
 		}
 		kit.Must[string](t)(c.MSet(ctx, pairs...).Result())
-		all := func(it *redis.ScanIterator) (keys []string) {
-			for it.Next(ctx) {
-				keys = append(keys, it.Val())
-			}
+		all := func(it *redis.ScanIterator) []string {
+			keys := slices.Sorted(it.Vals(ctx))
 			kit.Equal(t, "SCAN", it.Err(), error(nil))
-			slices.Sort(keys)
 			return keys
 		}
 		slices.Sort(want)

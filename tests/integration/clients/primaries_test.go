@@ -105,7 +105,7 @@ func goRedisOnPrimaries(t *testing.T, addr string) {
 	var scanned atomic.Int64
 	onAll(func(c *redis.Client) error {
 		keys := c.Scan(ctx, 0, "", 0).Iterator()
-		for keys.Next(ctx) {
+		for range keys.Vals(ctx) {
 			scanned.Add(1)
 		}
 		return keys.Err()

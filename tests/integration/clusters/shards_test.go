@@ -93,12 +93,12 @@ func checkRules(c *kit.Trio) {
 	var mu sync.Mutex
 	err := r.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
 		keys := node.Scan(ctx, 0, "load*", 7).Iterator()
-		for keys.Next(ctx) {
+		for key := range keys.Vals(ctx) {
 			mu.Lock()
-			if seen[keys.Val()] {
-				t.Errorf("%s was scanned twice", keys.Val())
+			if seen[key] {
+				t.Errorf("%s was scanned twice", key)
 			}
-			seen[keys.Val()] = true
+			seen[key] = true
 			mu.Unlock()
 		}
 		return keys.Err()

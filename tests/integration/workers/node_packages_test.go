@@ -100,7 +100,7 @@ func TestNodeSchemas(t *testing.T) {
 	needNodeSuites(t)
 	t.Parallel()
 	p := newNodeProject(t, nodeSuites+"/schemas.mts", kit.NewNodeModules, kit.StartTCP(t, kit.PlainBinary))
-	flags := strings.Fields("--strict --skipLibCheck --target es2022 --module node16 --types node schemas.mts")
+	flags := strings.Fields("--strict --skipLibCheck --target es2025 --module nodenext --types node schemas.mts")
 	nodeSucceeds(t, p.command(p.abs(kit.NewNodeModules+"/.bin/tsc"), flags...))
 	nodeSucceeds(t, p.command("node", "schemas.mjs"))
 }
