@@ -20,7 +20,7 @@ func TestShellPage(t *testing.T) {
 	new(connection).define(shared)
 	page := "# Flags of add, tail and export\n\n[Streams in the shell](../shell.md) explains the commands. " +
 		"This page is made from their `--help`.\n"
-	row := regexp.MustCompile(`(?m)^ +((?:-., )?--(\S+).*?)  +(.*)$`)
+	row := regexp.MustCompile(`(?m)^ +((?:-., )?--([\w-]+).*?)(?:\[=true\|false])?  +(.*)$`)
 	tail, export := tailCommand(), exportCommand()
 	inBoth := func(name string) bool {
 		a, b := tail.Flags().Lookup(name), export.Flags().Lookup(name)
