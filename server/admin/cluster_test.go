@@ -210,10 +210,19 @@ func TestClusterEndpointTypes(t *testing.T) {
 	}
 }
 
-func TestSlotsListLeadersAsReplicasForNodeRedis(t *testing.T) {
-	for library, want := range map[string]int{"node-redis": 3, "node-redis(bull)": 3, "ioredis": 1} {
+func TestSlotsListLeadersAsReplicasForOldNodeRedis(t *testing.T) {
+	for library, want := range map[string]int{
+		"node-redis 4.7.0": 3, "node-redis(bull) 5.9.0": 3, "node-redis 5.12.4": 3,
+		"node-redis 5.12.5": 1, "node-redis 6.0.0": 1, "node-redis 6.4.0 READONLY": 1,
+		"ioredis 5.4.1": 1, "ioredis 5.4.1 READONLY": 3,
+	} {
 		r := newClusterAdmin(t, threeNodes())
-		reply(r, "a", "CLIENT", "SETINFO", "LIB-NAME", library)
+		words := strings.Fields(library)
+		reply(r, "a", "CLIENT", "SETINFO", "LIB-NAME", words[0])
+		reply(r, "a", "CLIENT", "SETINFO", "LIB-VER", words[1])
+		if len(words) > 2 {
+			reply(r, "a", "READONLY")
+		}
 		if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Count(got, idA) != want {
 			t.Errorf("for %s: %s", library, got)
 		}

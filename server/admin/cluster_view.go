@@ -173,9 +173,16 @@ func lacksMajority(t *session.Topology) bool {
 
 // seesLeadersAsReplicas reports whether a client is also told which shards a leader follows. The SCAN
 // of a READONLY connection covers all replicas of a node, so with more primaries it would repeat keys.
-// node-redis renews its map only after MOVED, so it needs a replica to get away from a dead leader.
+//
+// An old node-redis renews its map only after MOVED, so it needs a replica to get away from a dead
+// leader. From 5.12.5 on, it cannot connect if a node has both roles.
 func seesLeadersAsReplicas(s *session.Session) bool {
-	return s.ReadOnly || strings.HasPrefix(s.LibName, "node-redis")
+	if !strings.HasPrefix(s.LibName, "node-redis") {
+		return s.ReadOnly
+	}
+	version := make([]int, 3)
+	_, _ = fmt.Sscanf(s.LibVer, "%d.%d.%d", &version[0], &version[1], &version[2]) // none counts as old
+	return slices.Compare(version, []int{5, 12, 5}) < 0
 }
 
 // serving returns the nodes that clients of a shard may turn to, its leader first. Most clients give

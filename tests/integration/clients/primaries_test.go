@@ -75,9 +75,13 @@ func TestNodeRedisLeavesADeadLeader(t *testing.T) {
 	suite.VeryLong(t, "it waits for a failover")
 	t.Parallel()
 	node := kit.NeedNodeClients(t)
-	nodes := threeLeaders(t)
-	host, port, _ := net.SplitHostPort(nodes[0].Addr)
-	kit.RunTool(t, "", node, "../node/deadleader.js", host, port, fmt.Sprint(nodes[1].Cmd.Process.Pid))
+	for _, library := range []string{"redis", "old-redis"} {
+		t.Run(library, func(t *testing.T) {
+			nodes := threeLeaders(t)
+			host, port, _ := net.SplitHostPort(nodes[0].Addr)
+			kit.RunTool(t, "", node, "../node/deadleader.js", host, port, fmt.Sprint(nodes[1].Cmd.Process.Pid), library)
+		})
+	}
 }
 
 func goRedisOnPrimaries(t *testing.T, addr string) {
@@ -105,7 +109,7 @@ func goRedisOnPrimaries(t *testing.T, addr string) {
 	var scanned atomic.Int64
 	onAll(func(c *redis.Client) error {
 		keys := c.Scan(ctx, 0, "", 0).Iterator()
-		for range keys.Vals(ctx) {
+		for keys.Next(ctx) {
 			scanned.Add(1)
 		}
 		return keys.Err()

@@ -1,6 +1,6 @@
-// deadleader.js HOST PORT PID: node-redis reads from replicas, and goes on after the node PID is killed.
+// deadleader.js HOST PORT PID PACKAGE: node-redis reads from replicas, and goes on after the node PID is killed.
 const { setTimeout: sleep } = require("node:timers/promises");
-const { createCluster } = require("redis");
+const { createCluster } = require(process.argv[5]);
 
 const node = { host: process.argv[2], port: Number(process.argv[3]) };
 const keys = ["a", "b", "c"]; // one of each shard

@@ -46,7 +46,7 @@ async function main() {
   const primaries = client.masters.map((primary) => (words) => primary.client.sendCommand(words));
   await check(client, primaries, (sha, key) => client.evalSha(sha, { keys: [key] }), (key) => client.fCall("get", { keys: [key] }));
 
-  // This client overlooks primaries, so it only reads and writes.
+  // This client cannot connect if a node is both a primary and a replica.
   const reader = createCluster({ rootNodes: [{ socket: node }], useReplicas: true });
   await reader.connect();
   for (const key of keys.slice(0, 20)) {

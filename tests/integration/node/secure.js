@@ -71,7 +71,7 @@ async function main() {
   const seen = new Set();
   while (seen.size <= MANY) {
     const reply = await again("XREADGROUP", "GROUP", GROUP, "alice", "COUNT", "10", "STREAMS", STREAM, ">");
-    for (const [id, fields] of reply[0][1]) {
+    for (const [id, fields] of reply[0]?.[1] ?? reply[STREAM]) { // RESP3 has a map
       seen.add(fields[1]);
       await again("XACK", STREAM, GROUP, id);
     }
