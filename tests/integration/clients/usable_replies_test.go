@@ -127,6 +127,7 @@ func TestErrorstatsHaveNoColonInAName(t *testing.T) {
 	t.Parallel()
 	errorstats := func(p *kit.Process) string {
 		c := p.Client()
+		c.Want("+OK", "CONFIG", "RESETSTAT") // the wait for the start may have got LOADING
 		c.Do("EVAL", "return {err = 'APP:A#B failed'}", "0")
 		return string(c.Do("INFO", "errorstats").Text)
 	}
