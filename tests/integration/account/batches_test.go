@@ -38,12 +38,10 @@ func (b batches) startWorkers() {
 func (b batches) take(ctx context.Context, size int) (jobs []string) {
 	tx := b.client.TxPipeline()
 	var reads []*redis.MapStringStringCmd
-	for key := range b.client.Scan(ctx, 0, "job:*", 1000).Iterator().Vals(ctx) {
-		reads = append(reads, tx.HGetAll(ctx, key))
-		tx.Del(ctx, key)
-		if len(reads) == size {
-			break
-		}
+	keys := b.client.Scan(ctx, 0, "job:*", 1000).Iterator()
+	for len(reads) < size && keys.Next(ctx) {
+		reads = append(reads, tx.HGetAll(ctx, keys.Val()))
+		tx.Del(ctx, keys.Val())
 	}
 	_, err := tx.Exec(ctx) // the first error of a command; other reads may have their values
 	for _, read := range reads {

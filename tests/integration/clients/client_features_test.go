@@ -172,9 +172,12 @@ func TestGoRedisScanAndLocks(t *testing.T) {
 			pairs = append(pairs, want[i+1], i)
 		}
 		kit.Must[string](t)(c.MSet(ctx, pairs...).Result())
-		all := func(it *redis.ScanIterator) []string {
-			keys := slices.Sorted(it.Vals(ctx))
+		all := func(it *redis.ScanIterator) (keys []string) {
+			for it.Next(ctx) {
+				keys = append(keys, it.Val())
+			}
 			kit.Equal(t, "SCAN", it.Err(), error(nil))
+			slices.Sort(keys)
 			return keys
 		}
 		slices.Sort(want)

@@ -93,12 +93,12 @@ func checkRules(c *kit.Trio) {
 	var mu sync.Mutex
 	err := r.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
 		keys := node.Scan(ctx, 0, "load*", 7).Iterator()
-		for key := range keys.Vals(ctx) {
+		for keys.Next(ctx) {
 			mu.Lock()
-			if seen[key] {
-				t.Errorf("%s was scanned twice", key)
+			if seen[keys.Val()] {
+				t.Errorf("%s was scanned twice", keys.Val())
 			}
-			seen[key] = true
+			seen[keys.Val()] = true
 			mu.Unlock()
 		}
 		return keys.Err()
