@@ -243,6 +243,21 @@ func TestSlotsListFollowers(t *testing.T) {
 	}
 }
 
+// go-redis 9.24 does not use a leader that any shard lists as failed or loading.
+func TestShardsShowLeadersAsOnline(t *testing.T) {
+	cutOff := threeNodes()
+	cutOff.Nodes[1].Health = facts.Failed
+	if got := reply(newClusterAdmin(t, cutOff), "a", "CLUSTER", "SHARDS"); strings.Contains(got, `"fail"`) {
+		t.Errorf("without a majority: %s", got)
+	}
+	joining := threeNodes()
+	joining.Shards[0].Replicas[1].Loading = true
+	got := reply(newClusterAdmin(t, joining), "a", "CLUSTER", "SHARDS")
+	if strings.Contains(got, `"loading"`) || strings.Count(got, idB) != 1 {
+		t.Errorf("with a leader that loads another shard: %s", got)
+	}
+}
+
 // A replica whose shard has no leader: clients still learn whom they may ask.
 func TestClusterViewOfAReplica(t *testing.T) {
 	top := threeNodes()

@@ -233,7 +233,10 @@ func writePair(w *resp.Writer, name, value string) {
 	w.BulkString(value)
 }
 
+// clusterShards lists no leader as loading, nor as failed if this node may be the one that is cut
+// off. Clients give a node one health, and would avoid that leader.
 func clusterShards(c *command.Ctx, t *session.Topology) {
+	cutOff := lacksMajority(t)
 	c.W.Array(len(t.Shards))
 	for i := range t.Shards {
 		sh := &t.Shards[i]
@@ -245,14 +248,17 @@ func clusterShards(c *command.Ctx, t *session.Topology) {
 			c.W.Int(int64(r.To))
 		}
 		c.W.BulkString("nodes")
-		c.W.Array(len(sh.Replicas))
-		for _, r := range sh.Replicas {
-			writeShardsNode(c, t, sh, r)
+		replicas := slices.DeleteFunc(slices.Clone(sh.Replicas), func(r session.Replica) bool {
+			return r.Loading && r.Node != sh.Leader && t.Leads(r.Node)
+		})
+		c.W.Array(len(replicas))
+		for _, r := range replicas {
+			writeShardsNode(c, t, sh, r, cutOff)
 		}
 	}
 }
 
-func writeShardsNode(c *command.Ctx, t *session.Topology, sh *session.ClusterShard, r session.Replica) {
+func writeShardsNode(c *command.Ctx, t *session.Topology, sh *session.ClusterShard, r session.Replica, cutOff bool) {
 	n := known(c, t, r.Node)
 	w := c.W
 	at := w.Begin()
@@ -279,9 +285,9 @@ func writeShardsNode(c *command.Ctx, t *session.Topology, sh *session.ClusterSha
 		role = "master"
 	}
 	switch {
-	case n.Health == facts.Failed:
+	case n.Health == facts.Failed && !cutOff:
 		health = "fail"
-	case r.Loading:
+	case r.Loading && r.Node != sh.Leader:
 		health = "loading"
 	}
 	writePair(w, "role", role)
