@@ -212,8 +212,8 @@ func TestClusterEndpointTypes(t *testing.T) {
 
 func TestSlotsListLeadersAsReplicasForOldNodeRedis(t *testing.T) {
 	for library, want := range map[string]int{
-		"node-redis 4.7.0": 3, "node-redis(bull) 5.9.0": 3, "node-redis 5.12.4": 3,
-		"node-redis 5.12.5": 1, "node-redis 6.0.0": 1, "node-redis 6.4.0 READONLY": 1,
+		"node-redis 4.7.0": 3, "node-redis(bull) 5.9.0": 3, "node-redis 6.3.1": 3,
+		"node-redis 6.10.0": 1, "node-redis 7.0.0": 1, "node-redis 6.4.0 READONLY": 1,
 		"ioredis 5.4.1": 1, "ioredis 5.4.1 READONLY": 3,
 	} {
 		r := newClusterAdmin(t, threeNodes())
@@ -235,6 +235,8 @@ func TestSlotsListFollowers(t *testing.T) {
 		top := threeNodes()
 		top.Nodes[1].Health = health
 		top.Nodes[2].Health = health
+		top.Shards[0].Lost = health == facts.Failed
+		top.Shards[1].Lost = health == facts.Failed
 		top.Shards[1].Replicas[2].Loading = false
 		got := reply(newClusterAdmin(t, top), "a", "CLUSTER", "SLOTS")
 		if strings.Count(got, idA) != 1 || strings.Count(got, idB) != 2 || strings.Count(got, idC) != 3 {
@@ -243,11 +245,22 @@ func TestSlotsListFollowers(t *testing.T) {
 	}
 }
 
-// go-redis 9.24 does not use a leader that any shard lists as failed or loading.
-func TestShardsShowLeadersAsOnline(t *testing.T) {
+// Half of the nodes have failed, but the shards work. node-redis would wait for a dead replica.
+func TestSlotsOmitFailedReplicasOfWorkingShards(t *testing.T) {
+	top := threeNodes()
+	top.Nodes = append(top.Nodes, session.ClusterNode{ID: idD, Contact: facts.Contact{Health: facts.Failed}})
+	if got := reply(newClusterAdmin(t, top), "a", "CLUSTER", "SLOTS"); strings.Contains(got, idC) {
+		t.Error(got)
+	}
+}
+
+// go-redis 9.24 uses only nodes that all shards list as online, and asks those for the next map.
+func TestShardsKeepClientsWithHealthyLeaders(t *testing.T) {
 	cutOff := threeNodes()
 	cutOff.Nodes[1].Health = facts.Failed
-	if got := reply(newClusterAdmin(t, cutOff), "a", "CLUSTER", "SHARDS"); strings.Contains(got, `"fail"`) {
+	cutOff.Shards[0].Lost = true
+	cutOff.Shards[1].Lost = true
+	if got := reply(newClusterAdmin(t, cutOff), "a", "CLUSTER", "SHARDS"); strings.Contains(got, `"online"`) {
 		t.Errorf("without a majority: %s", got)
 	}
 	joining := threeNodes()

@@ -159,9 +159,12 @@ func clusterSlots(c *command.Ctx, t *session.Topology) {
 	c.W.End(at, ranges)
 }
 
-// lacksMajority reports whether half of the nodes seem to have failed. Then this one may be cut off,
-// and clients need the others to get away from it.
+// lacksMajority reports whether half of the nodes seem to have failed, and no shard has a majority.
+// Then this one may be cut off, and clients need the others to get away from it.
 func lacksMajority(t *session.Topology) bool {
+	if slices.ContainsFunc(t.Shards, func(sh session.ClusterShard) bool { return !sh.Lost }) {
+		return false
+	}
 	failed := 0
 	for i := range t.Nodes {
 		if t.Nodes[i].Health == facts.Failed {
@@ -174,15 +177,15 @@ func lacksMajority(t *session.Topology) bool {
 // seesLeadersAsReplicas reports whether a client is also told which shards a leader follows. The SCAN
 // of a READONLY connection covers all replicas of a node, so with more primaries it would repeat keys.
 //
-// An old node-redis renews its map only after MOVED, so it needs a replica to get away from a dead
-// leader. From 5.12.5 on, it cannot connect if a node has both roles.
+// node-redis renews its map after MOVED, so it needs a replica to get away from a frozen leader. But
+// from 6.4 on, it cannot connect if a node has both roles.
 func seesLeadersAsReplicas(s *session.Session) bool {
 	if !strings.HasPrefix(s.LibName, "node-redis") {
 		return s.ReadOnly
 	}
-	version := make([]int, 3)
-	_, _ = fmt.Sscanf(s.LibVer, "%d.%d.%d", &version[0], &version[1], &version[2]) // none counts as old
-	return slices.Compare(version, []int{5, 12, 5}) < 0
+	version := make([]int, 2)
+	_, _ = fmt.Sscanf(s.LibVer, "%d.%d", &version[0], &version[1]) // none counts as old
+	return slices.Compare(version, []int{6, 4}) < 0
 }
 
 // serving returns the nodes that clients of a shard may turn to, its leader first. Most clients give
@@ -233,8 +236,8 @@ func writePair(w *resp.Writer, name, value string) {
 	w.BulkString(value)
 }
 
-// clusterShards lists no leader as loading, nor as failed if this node may be the one that is cut
-// off. Clients give a node one health, and would avoid that leader.
+// clusterShards lists no leader as loading: clients give a node one health, and would avoid it. A
+// node without a majority lists itself as failed, or they would ask only it for the next map.
 func clusterShards(c *command.Ctx, t *session.Topology) {
 	cutOff := lacksMajority(t)
 	c.W.Array(len(t.Shards))
@@ -285,7 +288,7 @@ func writeShardsNode(c *command.Ctx, t *session.Topology, sh *session.ClusterSha
 		role = "master"
 	}
 	switch {
-	case n.Health == facts.Failed && !cutOff:
+	case n.Health == facts.Failed, cutOff && r.Node == t.Self:
 		health = "fail"
 	case r.Loading && r.Node != sh.Leader:
 		health = "loading"
