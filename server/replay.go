@@ -48,8 +48,7 @@ func (p *player) run() {
 }
 
 func (p *player) apply(b *machine.Batch) error {
-	collector.Await()
-	_, err := p.machine.ReplayBatch(b)
+	_, err := p.machine.ReplayBatchWith(b, collector.Await)
 	return err
 }
 

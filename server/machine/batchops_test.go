@@ -1,6 +1,9 @@
 package machine
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestBatchOfShortOps(t *testing.T) {
 	const ops = 3*batchOps + 1
@@ -23,7 +26,8 @@ func TestBatchOfShortOps(t *testing.T) {
 	}
 }
 
-// A start waits for the collector only between batches, and a short StreamDue may copy much data.
+// A start waits for the collector only between batches and frames, and a short StreamDue may copy
+// much data.
 func TestBatchHasFewTimedOps(t *testing.T) {
 	op := Op{Logged: Logged{Kind: StreamDue, Key: []byte("s"), AtMS: 1, N: [4]int64{DueLimit: 1}}}
 	var payload []byte
@@ -38,5 +42,22 @@ func TestBatchHasFewTimedOps(t *testing.T) {
 		}
 		payload = rest
 		left -= b.Len()
+	}
+}
+
+// A frame of a few bytes may copy a megabyte, so a start must be able to wait after each.
+func TestReplayPacesEachFrame(t *testing.T) {
+	var b Batch
+	for i, key := range []string{"a", "b", "c"} {
+		op := on(Append, key, "v")
+		if _, err := b.Decode(AppendOp(nil, &op), uint64(i+1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m := New(1)
+	var keys []int64
+	_, err := m.ReplayBatchWith(&b, func() { keys = append(keys, m.Len(0)) })
+	if err != nil || !slices.Equal(keys, []int64{0, 1, 2}) || m.Len(0) != 3 {
+		t.Errorf("paced at %v keys, and ended with %d: %v", keys, m.Len(0), err)
 	}
 }

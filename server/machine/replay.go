@@ -11,7 +11,7 @@ const batchBytes = 64 << 10
 const batchOps = 512
 
 // batchDueOps bounds the StreamDue ops of a batch of usual size. Each may copy far more than its
-// bytes in the log, and a start waits for the garbage collector only between batches.
+// bytes in the log, and a start waits for the garbage collector only between batches and frames.
 const batchDueOps = 16
 
 // Batch is a run of logged ops, decoded by one goroutine to be applied by another. It owns the bytes that its ops refer to.
@@ -96,8 +96,15 @@ func (b *Batch) Reset() {
 
 // ReplayBatch applies the ops of a batch as Replay does. At an error it returns the index of the frame.
 func (m *Machine) ReplayBatch(b *Batch) (index uint64, err error) {
+	return m.ReplayBatchWith(b, func() {})
+}
+
+// ReplayBatchWith is ReplayBatch for a full process. A short op may copy many entries, so it calls
+// pace before each frame, which may wait for the collector.
+func (m *Machine) ReplayBatchWith(b *Batch, pace func()) (index uint64, err error) {
 	done := 0
 	for _, f := range b.frames {
+		pace()
 		for b.index = f.index; done < f.end; done++ {
 			if err := m.again(&b.ops[done]); err != nil {
 				return f.index, err
