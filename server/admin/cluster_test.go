@@ -210,11 +210,11 @@ func TestClusterEndpointTypes(t *testing.T) {
 	}
 }
 
-func TestSlotsListLeadersAsReplicasForOldNodeRedis(t *testing.T) {
+func TestSlotsListLeadersAsReplicasForNodeRedis(t *testing.T) {
 	for library, want := range map[string]int{
 		"node-redis": 3, "node-redis(bull)": 3, "ioredis": 1,
 		"node-redis 4.7.0": 3, "node-redis(bull) 5.9.0": 3, "node-redis 6.3.1": 3,
-		"node-redis 6.10.0": 1, "node-redis 7.0.0": 1, "node-redis 6.4.0 READONLY": 1,
+		"node-redis 6.4.0": 3, "node-redis 6.4.0 READONLY": 3,
 		"ioredis 5.4.1": 1, "ioredis 5.4.1 READONLY": 3,
 	} {
 		r := newClusterAdmin(t, threeNodes())

@@ -176,16 +176,9 @@ func lacksMajority(t *session.Topology) bool {
 
 // seesLeadersAsReplicas reports whether a client is also told which shards a leader follows. The SCAN
 // of a READONLY connection covers all replicas of a node, so with more primaries it would repeat keys.
-//
-// node-redis renews its map after MOVED, so it needs a replica to get away from a frozen leader. But
-// from 6.4 on, it cannot connect if a node has both roles.
+// node-redis renews its map after MOVED, so it needs a replica to get away from a frozen leader.
 func seesLeadersAsReplicas(s *session.Session) bool {
-	if !strings.HasPrefix(s.LibName, "node-redis") {
-		return s.ReadOnly
-	}
-	version := make([]int, 2)
-	_, _ = fmt.Sscanf(s.LibVer, "%d.%d", &version[0], &version[1]) // none counts as old
-	return slices.Compare(version, []int{6, 4}) < 0
+	return s.ReadOnly || strings.HasPrefix(s.LibName, "node-redis")
 }
 
 // serving returns the nodes that clients of a shard may turn to, its leader first. Most clients give

@@ -1,8 +1,9 @@
-// deadleader.js HOST PORT PID PACKAGE: node-redis reads from replicas, and goes on after the node PID is killed.
+// deadleader.js HOST PORT PID PACKAGE: node-redis, set up by the manual, goes on after the node PID is killed.
 const { setTimeout: sleep } = require("node:timers/promises");
 const { createCluster } = require(process.argv[5]);
 
 const node = { host: process.argv[2], port: Number(process.argv[3]) };
+const useReplicas = process.argv[5] === "old-redis";
 const keys = ["a", "b", "c"]; // one of each shard
 
 // A command for a dead node waits without end.
@@ -12,7 +13,7 @@ async function untilAnswered(send) {
 }
 
 async function main() {
-  const client = createCluster({ rootNodes: [{ socket: node }], useReplicas: true }).on("error", () => {});
+  const client = createCluster({ rootNodes: [{ socket: node }], useReplicas }).on("error", () => {});
   await client.connect();
   await untilAnswered((key) => client.set(key, "before"));
   process.kill(Number(process.argv[4]), "SIGKILL");

@@ -46,8 +46,8 @@ async function main() {
   const primaries = client.masters.map((primary) => (words) => primary.client.sendCommand(words));
   await check(client, primaries, (sha, key) => client.evalSha(sha, { keys: [key] }), (key) => client.fCall("get", { keys: [key] }));
 
-  // This client cannot connect if a node is both a primary and a replica.
-  const reader = createCluster({ rootNodes: [{ socket: node }], useReplicas: true });
+  // This client overlooks primaries, so it only reads and writes. Version 6.4 may fail to connect.
+  const reader = require("old-redis").createCluster({ rootNodes: [{ socket: node }], useReplicas: true });
   await reader.connect();
   for (const key of keys.slice(0, 20)) {
     await reader.set(key, key);
