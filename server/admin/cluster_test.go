@@ -258,19 +258,13 @@ func TestSlotsOmitFailedReplicasOfWorkingShards(t *testing.T) {
 }
 
 // go-redis 9.24 uses only nodes that all shards list as online, and asks those for the next map.
-func TestShardsKeepClientsWithHealthyLeaders(t *testing.T) {
+func TestShardsSendClientsAwayFromACutOffNode(t *testing.T) {
 	cutOff := threeNodes()
 	cutOff.Nodes[1].Health = facts.Failed
 	cutOff.Shards[0].Lost = true
 	cutOff.Shards[1].Lost = true
 	if got := reply(newClusterAdmin(t, cutOff), "a", "CLUSTER", "SHARDS"); strings.Contains(got, `"online"`) {
 		t.Errorf("without a majority: %s", got)
-	}
-	joining := threeNodes()
-	joining.Shards[0].Replicas[1].Loading = true
-	got := reply(newClusterAdmin(t, joining), "a", "CLUSTER", "SHARDS")
-	if strings.Contains(got, `"loading"`) || strings.Count(got, idB) != 1 {
-		t.Errorf("with a leader that loads another shard: %s", got)
 	}
 }
 

@@ -229,8 +229,8 @@ func writePair(w *resp.Writer, name, value string) {
 	w.BulkString(value)
 }
 
-// clusterShards lists no leader as loading: clients give a node one health, and would avoid it. A
-// node without a majority lists itself as failed, or they would ask only it for the next map.
+// clusterShards lists a node without a majority as failed in its own reply, or clients would ask only
+// it for the next map.
 func clusterShards(c *command.Ctx, t *session.Topology) {
 	cutOff := lacksMajority(t)
 	c.W.Array(len(t.Shards))
@@ -244,11 +244,8 @@ func clusterShards(c *command.Ctx, t *session.Topology) {
 			c.W.Int(int64(r.To))
 		}
 		c.W.BulkString("nodes")
-		replicas := slices.DeleteFunc(slices.Clone(sh.Replicas), func(r session.Replica) bool {
-			return r.Loading && r.Node != sh.Leader && t.Leads(r.Node)
-		})
-		c.W.Array(len(replicas))
-		for _, r := range replicas {
+		c.W.Array(len(sh.Replicas))
+		for _, r := range sh.Replicas {
 			writeShardsNode(c, t, sh, r, cutOff)
 		}
 	}
@@ -283,7 +280,7 @@ func writeShardsNode(c *command.Ctx, t *session.Topology, sh *session.ClusterSha
 	switch {
 	case n.Health == facts.Failed, cutOff && r.Node == t.Self:
 		health = "fail"
-	case r.Loading && r.Node != sh.Leader:
+	case r.Loading:
 		health = "loading"
 	}
 	writePair(w, "role", role)
