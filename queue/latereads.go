@@ -7,7 +7,8 @@ import (
 
 // lateReads keeps the socket of a link's read that has ended in silence. After an outage the kernel
 // still sends that read, which would take messages that nobody receives. A reset discards it, but
-// must wait for the network: it is sent only once, and the server would keep the connection.
+// is sent only once, and a server that misses it keeps the connection. So it waits until that
+// server has admitted a new one.
 type lateReads struct {
 	reads   atomic.Bool // the current request ends with a read
 	settles atomic.Bool // outcomes come before that read
@@ -16,6 +17,7 @@ type lateReads struct {
 
 type silentConn struct {
 	net.Conn
+	server  string
 	settles bool
 }
 
@@ -26,26 +28,26 @@ func (r *lateReads) note(commands [][]any) {
 }
 
 // keep ends a silent connection for the server, and reports whether it keeps the socket.
-func (r *lateReads) keep(conn net.Conn) bool {
-	return r.reads.Load() && shutDown(conn) && r.kept.CompareAndSwap(nil, &silentConn{conn, r.settles.Load()})
+func (r *lateReads) keep(conn net.Conn, server string) bool {
+	return r.reads.Load() && shutDown(conn) && r.kept.CompareAndSwap(nil, &silentConn{conn, server, r.settles.Load()})
 }
 
-// reconnected discards a read that is alone. Outcomes must first arrive on the new connection,
-// because late ones still save their jobs from a second run.
-func (r *lateReads) reconnected() {
+// admitted releases a read that is alone. Outcomes must first arrive on the new connection, because
+// late ones still save their jobs from a second run.
+func (r *lateReads) admitted(server string) {
 	if conn := r.kept.Load(); conn != nil && !conn.settles {
-		r.release(true)
+		r.release(server)
 	}
 }
 
-// release closes the kept socket. If its read has arrived by now, the search for orphans finds
-// those messages.
-func (r *lateReads) release(discard bool) {
+// release closes the kept socket, with a reset if its server is the one that has just answered. If
+// its read has arrived by now, the search for orphans finds those messages.
+func (r *lateReads) release(answered string) {
 	conn := r.kept.Swap(nil)
 	if conn == nil {
 		return
 	}
-	if discard {
+	if conn.server == answered {
 		discardAtClose(conn.Conn)
 	}
 	_ = conn.Close() // no reply is awaited

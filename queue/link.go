@@ -168,15 +168,16 @@ func (l *link) watching(dial dialer, silence time.Duration) dialer {
 		if err != nil {
 			return nil, err
 		}
-		l.late.reconnected()
-		l.server.Store(fmt.Sprint(conn.RemoteAddr()))
-		return &watchedConn{Conn: conn, silence: silence, late: &l.late}, nil
+		server := fmt.Sprint(conn.RemoteAddr())
+		l.server.Store(server)
+		return &watchedConn{Conn: conn, server: server, silence: silence, late: &l.late}, nil
 	}
 }
 
 // watchedConn renews its deadline whenever bytes move, so a large message passes a slow network.
 type watchedConn struct {
 	net.Conn
+	server   string
 	silence  time.Duration
 	late     *lateReads
 	timedOut atomic.Bool // the wait for a reply has ended in silence
@@ -186,6 +187,9 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 	_ = c.SetReadDeadline(time.Now().Add(c.silence)) // some tunnels have no deadlines
 	n, err := c.Conn.Read(p)
 	c.timedOut.Store(errors.Is(err, os.ErrDeadlineExceeded))
+	if n > 0 && p[0] != '-' { // a full server answers with an error
+		c.late.admitted(c.server)
+	}
 	return n, err
 }
 
@@ -203,7 +207,7 @@ func (c *watchedConn) Write(p []byte) (written int, err error) {
 
 // Close leaves the socket of a silent read to lateReads.
 func (c *watchedConn) Close() error {
-	if c.timedOut.Load() && c.late.keep(c.Conn) {
+	if c.timedOut.Load() && c.late.keep(c.Conn, c.server) {
 		return nil
 	}
 	return c.Conn.Close()

@@ -12,7 +12,7 @@ const maxReadBytes = 256 << 10
 
 // readAll fills free slots with messages until ctx ends, or the group is empty with UntilEmpty.
 func (w *worker) readAll(ctx context.Context, l *link) error {
-	defer l.late.release(false)
+	defer l.late.release("")
 	// A stop waits for the blocked read, because a closed connection could lose deliveries.
 	blockMS := 500
 	if w.untilEmpty {

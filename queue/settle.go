@@ -70,7 +70,11 @@ func (w *worker) settle(ctx context.Context, l *link, batch []*delivery) (err er
 			return err
 		})
 	}
-	l.late.release(err == nil)
+	var answered string
+	if err == nil {
+		answered = as[string](l.server.Load())
+	}
+	l.late.release(answered)
 	return err
 }
 

@@ -105,7 +105,7 @@ export class Connection {
   }
 
   #write(commands: Command[]): Promise<unknown[]> {
-    this.late?.discard();
+    this.late?.release(this.#redis);
     this.#reading = commands[0]?.[0] === "XREADGROUP";
     this.#redis.stream.cork();
     const replies = commands.map(([name, ...words]) => this.#redis.callBuffer(name, words).catch((e: unknown) => e));

@@ -3,6 +3,7 @@ package workers
 import (
 	"os"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -35,10 +36,57 @@ func TestOutageLeavesNoConnection(t *testing.T) {
 	o.drop(o.toServer() + " tcp flags != ack")
 	o.awaitClosed()
 	o.end()
-	kit.Until(t, "the server closes them too", func() bool {
-		accepted := outputOf(t, "ss -Htn state established sport "+o.port+" or sport "+o.tlsPort)
-		return strings.Count(accepted, "127.0.0.1") == strings.Count(o.sockets("established"), "127.0.0.1")
-	})
+	o.wantNoDeadConnection()
+}
+
+// TestFailoverLeavesNoConnection is the same for workers that find another leader during the outage.
+// The old one would miss a reset.
+func TestFailoverLeavesNoConnection(t *testing.T) {
+	t.Parallel()
+	o := newNetwork(t)
+	c := kit.StartTrio(t, kit.PlainBinary)
+	o.server = c.Leader()
+	o.port = kit.PortIn(o.server.Addr)
+	for _, p := range c.Nodes {
+		p.Client().Want("+OK", "ACL", "SETUSER", "owner", "on", ">workers-password", "~*", "+@all")
+	}
+	for _, kind := range workerKinds {
+		s := newWorkerScene(t, kind, c.Leader, c.Follower().Addr+","+o.server.Addr)
+		s.user = "owner"
+		o.workers[s] = s.start("SLOTS=1")
+	}
+	o.awaitStart()
+	o.drop(o.toServer() + " tcp flags != ack")
+	o.awaitNoticed()
+	c.LeadElsewhere(o.server)
+	for s := range o.workers {
+		s.add("a")
+	}
+	for s := range o.workers {
+		s.await("start a")
+	}
+	o.end()
+	o.wantNoDeadConnection()
+}
+
+// TestRefusedWorkerFreesItsConnection keeps a worker out by maxclients. It must leave its old
+// connection to the kernel, which repeats an orderly close until it arrives, but no reset.
+func TestRefusedWorkerFreesItsConnection(t *testing.T) {
+	t.Parallel()
+	o := newOutage(t)
+	o.kinds = []string{"go"}
+	o.startWorkers("SLOTS=1")
+	c := o.server.Client()
+	c.Want("+OK", "CONFIG", "SET", "maxclients", strconv.Itoa(c.Number("clients", "connected_clients")))
+	o.drop(o.connections() + " tcp flags != ack")
+	o.awaitClosed()
+	refused := c.Number("stats", "rejected_connections") // heartbeats may be among them
+	kit.Until(t, "the reader is refused", func() bool { return c.Number("stats", "rejected_connections") > refused+5 })
+	o.end()
+	for s := range o.workers {
+		s.add("a")
+		s.await("start a")
+	}
 }
 
 // TestAcknowledgementOutlivesItsWorker ends workers during an outage. The kernel still delivers
@@ -55,13 +103,7 @@ func TestAcknowledgementOutlivesItsWorker(t *testing.T) {
 			for s := range o.workers {
 				s.open("b")
 			}
-			for s := range o.workers {
-				if s.kind == "work" {
-					s.await("trying again")
-				} else {
-					s.await("waiting for the server")
-				}
-			}
+			o.awaitNoticed()
 			for _, w := range o.workers {
 				w.Kill()
 			}
@@ -94,24 +136,31 @@ type outage struct {
 	server        *kit.Process
 	port, tlsPort string
 	authority     string // the path of its certificate
+	kinds         []string
 	workers       map[*workerScene]*suite.Process
 }
 
-func newOutage(t *testing.T) *outage {
+// newNetwork returns an outage that has no server yet.
+func newNetwork(t *testing.T) *outage {
 	suite.Long(t, "connections time out")
 	kit.NeedPythonLibrary(t)
 	kit.NeedNodeLibrary(t)
 	enterOwnNetwork(t)
+	return &outage{t: t, tlsPort: kit.FreePort(t), workers: map[*workerScene]*suite.Process{}}
+}
+
+func newOutage(t *testing.T) *outage {
+	o := newNetwork(t)
 	certs := kit.NewCertificates(t)
-	o := &outage{t: t, tlsPort: kit.FreePort(t), authority: certs.Path("ca.crt")}
+	o.authority = certs.Path("ca.crt")
+	o.kinds = append([]string{"tls"}, workerKinds...)
 	o.server = kit.StartTCP(t, kit.PlainBinary, append(certs.Flags(o.tlsPort), "--tls-auth-clients", "no")...)
 	o.port = kit.PortIn(o.server.Addr)
 	return o
 }
 
 func (o *outage) startWorkers(slots string) {
-	o.workers = map[*workerScene]*suite.Process{}
-	for _, kind := range append([]string{"tls"}, workerKinds...) {
+	for _, kind := range o.kinds {
 		s := newWorkerScene(o.t, kind, func() *kit.Process { return o.server }, o.server.Addr)
 		s.allowAll()
 		if kind == "tls" {
@@ -120,6 +169,10 @@ func (o *outage) startWorkers(slots string) {
 		}
 		o.workers[s] = s.start(slots)
 	}
+	o.awaitStart()
+}
+
+func (o *outage) awaitStart() {
 	for s := range o.workers {
 		s.await("worker started")
 	}
@@ -164,6 +217,16 @@ func (o *outage) connections() string {
 	return "sport { " + strings.Join(ports, ", ") + " }"
 }
 
+func (o *outage) awaitNoticed() {
+	for s := range o.workers {
+		if s.kind == "work" {
+			s.await("trying again")
+		} else {
+			s.await("waiting for the server")
+		}
+	}
+}
+
 func (o *outage) awaitClosed() {
 	kit.Until(o.t, "the workers close their connections", func() bool { return o.sockets("established") == "" })
 }
@@ -186,6 +249,13 @@ func (o *outage) wantNoLateRead() {
 func (o *outage) end() {
 	outputOf(o.t, "nft delete table inet cut")
 	kit.Until(o.t, "the kernel has nothing to send", func() bool { return o.sockets("fin-wait-1") == "" })
+}
+
+func (o *outage) wantNoDeadConnection() {
+	kit.Until(o.t, "the server closes them too", func() bool {
+		accepted := outputOf(o.t, "ss -Htn state established sport "+o.port+" or sport "+o.tlsPort)
+		return strings.Count(accepted, "127.0.0.1") == strings.Count(o.sockets("established"), "127.0.0.1")
+	})
 }
 
 func (o *outage) wantPending(n int) {

@@ -103,7 +103,7 @@ class Link:
             stream = _stream_of(commands[0])
             connection = self._connected(stream, deadline) if deadline < math.inf else self._connection(stream, timeout)
             connection.send_packed_command(chunks())
-            self._late_read.discard()
+            self._late_read.release(connection._sock)
             reads = commands[0][0] == "XREADGROUP"
             if (reads or timeout < connection.socket_timeout) and not connection.can_read(timeout):
                 if reads:
