@@ -248,6 +248,19 @@ func TestSlotsListFollowers(t *testing.T) {
 	}
 }
 
+// With useReplicas, node-redis would wait for the last dead node after the majority is back.
+func TestSlotsListNoFailedReplicaForNodeRedis(t *testing.T) {
+	top := threeNodes()
+	top.Nodes[1].Health = facts.Failed
+	top.Shards[0].Lost = true
+	top.Shards[1].Lost = true
+	r := newClusterAdmin(t, top)
+	reply(r, "a", "CLIENT", "SETINFO", "LIB-NAME", "node-redis")
+	if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Contains(got, idC) {
+		t.Error(got)
+	}
+}
+
 // Half of the nodes have failed, but the shards work. node-redis would wait for a dead replica.
 func TestSlotsOmitFailedReplicasOfWorkingShards(t *testing.T) {
 	top := threeNodes()

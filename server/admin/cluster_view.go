@@ -141,10 +141,13 @@ func slotRange(r facts.SlotRange) string {
 
 func clusterSlots(c *command.Ctx, t *session.Topology) {
 	ranges := 0
-	cutOff := lacksMajority(t)
+	withFailed := lacksMajority(t) && !isNodeRedis(c.S)
+	// The SCAN of a READONLY connection covers all replicas of a node, so with more primaries it would
+	// repeat keys.
+	withLeaders := c.S.ReadOnly || isNodeRedis(c.S)
 	at := c.W.Begin()
 	for _, r := range sortedRanges(t) {
-		nodes := serving(t, r.shard, cutOff, seesLeadersAsReplicas(c.S))
+		nodes := serving(t, r.shard, withFailed, withLeaders)
 		if len(nodes) == 0 {
 			continue
 		}
@@ -174,16 +177,13 @@ func lacksMajority(t *session.Topology) bool {
 	return 2*failed >= len(t.Nodes)
 }
 
-// seesLeadersAsReplicas reports whether a client is also told which shards a leader follows. The SCAN
-// of a READONLY connection covers all replicas of a node, so with more primaries it would repeat keys.
-// node-redis renews its map after MOVED, so it needs a replica to get away from a frozen leader.
-func seesLeadersAsReplicas(s *session.Session) bool {
-	return s.ReadOnly || strings.HasPrefix(s.LibName, "node-redis")
-}
+// isNodeRedis reports whether a client needs the working replicas in its map, and no others. It gets
+// away from a frozen leader only by a replica's MOVED, and waits for each replica until it connects.
+func isNodeRedis(s *session.Session) bool { return strings.HasPrefix(s.LibName, "node-redis") }
 
 // serving returns the nodes that clients of a shard may turn to, its leader first. Most clients give
 // a node one role, so the leaders of other shards are left out without withLeaders.
-func serving(t *session.Topology, sh *session.ClusterShard, cutOff, withLeaders bool) []int {
+func serving(t *session.Topology, sh *session.ClusterShard, withFailed, withLeaders bool) []int {
 	var nodes []int
 	if sh.Leader >= 0 {
 		nodes = append(nodes, sh.Leader)
@@ -191,7 +191,7 @@ func serving(t *session.Topology, sh *session.ClusterShard, cutOff, withLeaders 
 	for _, r := range sh.Replicas {
 		follows := r.Node != sh.Leader && (withLeaders || !t.Leads(r.Node))
 		usable := !r.Loading && t.Nodes[r.Node].Health != facts.Failed
-		if follows && (usable || cutOff) {
+		if follows && (usable || withFailed) {
 			nodes = append(nodes, r.Node)
 		}
 	}
