@@ -34,7 +34,6 @@ type link struct {
 	node    *redis.Client // the node of a cluster whose options private has
 	timeout time.Duration // for a whole round trip, with dial and login; 0: none
 	server  atomic.Value  // the address of the last connection, as a string
-	late    lateReads
 }
 
 // client returns the link's private client. It falls back to the caller's client if that does not
@@ -81,7 +80,6 @@ func (l *link) send(ctx context.Context, commands [][]any) ([]*redis.Cmd, error)
 	if err != nil {
 		return nil, err
 	}
-	l.late.note(commands)
 	private := l.private
 	watch := l.w.watchLeader(l.node, func() { _ = private.Close() }) // this ends the wait for a reply
 	replies, err := l.roundTrip(ctx, c, commands)
@@ -168,18 +166,16 @@ func (l *link) watching(dial dialer, silence time.Duration) dialer {
 		if err != nil {
 			return nil, err
 		}
-		server := fmt.Sprint(conn.RemoteAddr())
-		l.server.Store(server)
-		return &watchedConn{Conn: conn, server: server, silence: silence, late: &l.late}, nil
+		l.server.Store(fmt.Sprint(conn.RemoteAddr()))
+		return &watchedConn{Conn: conn, silence: silence, orphans: &l.w.orphans}, nil
 	}
 }
 
 // watchedConn renews its deadline whenever bytes move, so a large message passes a slow network.
 type watchedConn struct {
 	net.Conn
-	server   string
 	silence  time.Duration
-	late     *lateReads
+	orphans  *orphans
 	timedOut atomic.Bool // the wait for a reply has ended in silence
 }
 
@@ -187,9 +183,6 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 	_ = c.SetReadDeadline(time.Now().Add(c.silence)) // some tunnels have no deadlines
 	n, err := c.Conn.Read(p)
 	c.timedOut.Store(errors.Is(err, os.ErrDeadlineExceeded))
-	if n > 0 && p[0] != '-' { // a full server answers with an error
-		c.late.admitted(c.server)
-	}
 	return n, err
 }
 
@@ -205,10 +198,10 @@ func (c *watchedConn) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-// Close leaves the socket of a silent read to lateReads.
+// Close leaves a silent connection to orphans, because it may carry a read.
 func (c *watchedConn) Close() error {
-	if c.timedOut.Load() && c.late.keep(c.Conn, c.server) {
-		return nil
+	if c.timedOut.Swap(false) {
+		return c.orphans.closeSilent(c.Conn)
 	}
 	return c.Conn.Close()
 }

@@ -26,9 +26,14 @@ type orphans struct {
 // noteRead notes the error of a read. The caller holds mu.
 func (o *orphans) noteRead(err error) {
 	if err != nil && o.w.retryable(err) {
-		o.failedAt = time.Now()
-		o.searched = false
+		o.noteFailure()
 	}
+}
+
+// noteFailure makes searches owed. The caller holds mu.
+func (o *orphans) noteFailure() {
+	o.failedAt = time.Now()
+	o.searched = false
 }
 
 // beginRefill takes mu, and reports whether it did. While a search is owed, only the reader reads.

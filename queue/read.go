@@ -12,7 +12,6 @@ const maxReadBytes = 256 << 10
 
 // readAll fills free slots with messages until ctx ends, or the group is empty with UntilEmpty.
 func (w *worker) readAll(ctx context.Context, l *link) error {
-	defer l.late.release("")
 	// A stop waits for the blocked read, because a closed connection could lose deliveries.
 	blockMS := 500
 	if w.untilEmpty {
@@ -23,6 +22,12 @@ func (w *worker) readAll(ctx context.Context, l *link) error {
 		sources, free := w.slots.awaitRoom(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if free == 0 {
+			if err := l.retry(ctx, func() error { return w.orphans.search(ctx, l) }); err != nil {
+				return err
+			}
+			continue
 		}
 		// A running handler could add its result to a stream that isEmpty has passed.
 		mayEnd := w.untilEmpty && (len(w.sources) == 1 || len(w.slots.all()) == 0)

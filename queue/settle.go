@@ -70,11 +70,6 @@ func (w *worker) settle(ctx context.Context, l *link, batch []*delivery) (err er
 			return err
 		})
 	}
-	var answered string
-	if err == nil {
-		answered = as[string](l.server.Load())
-	}
-	l.late.release(answered)
 	return err
 }
 

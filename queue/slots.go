@@ -15,10 +15,11 @@ type slots struct {
 	sources []*source
 	changed chan struct{} // wakes the one goroutine that waits
 
-	mu     sync.Mutex // guards the fields below, source.held and delivery.parked
-	held   map[*delivery]struct{}
-	parked int
-	stuck  map[*delivery]struct{} // not in held
+	mu          sync.Mutex // guards the fields below, source.held and delivery.parked
+	held        map[*delivery]struct{}
+	parked      int
+	stuck       map[*delivery]struct{} // not in held
+	interrupted bool
 }
 
 func newSlots(limit int, sources []*source) *slots {
@@ -84,6 +85,16 @@ func (s *slots) wake() {
 	}
 }
 
+// interrupt ends the current or the next awaitRoom.
+func (s *slots) interrupt() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.interrupted = true
+	if len(s.changed) == 0 {
+		s.changed <- struct{}{}
+	}
+}
+
 // refillable returns the number of slots that a batch has, if all slots are taken and none is
 // parked. No read is under way then. Otherwise it returns 0.
 func (s *slots) refillable(batch []*delivery) (n int) {
@@ -101,8 +112,14 @@ func (s *slots) refillable(batch []*delivery) (n int) {
 }
 
 // awaitRoom waits until the worker may read, and returns from which streams and how many messages.
+// After an interrupt the count is 0.
 func (s *slots) awaitRoom(ctx context.Context) (sources []*source, count int) {
 	s.await(ctx, func() bool {
+		if s.interrupted {
+			s.interrupted = false
+			count = 0
+			return true
+		}
 		sources = sources[:0]
 		count = s.limit - len(s.held) + s.parked // negative while one batch replaces another
 		for _, src := range s.sources {

@@ -1,5 +1,5 @@
 import { Redis, type RedisOptions } from "ioredis";
-import type { LateRead } from "./late";
+import type { LateReads } from "./late";
 import type { Command } from "./values";
 
 const WATCH_MS = 100;
@@ -48,7 +48,7 @@ export class Connection {
 
   constructor(
     options: RedisOptions,
-    private readonly late?: LateRead,
+    private readonly late?: LateReads,
   ) {
     this.#redis = new Redis({ ...options, ...OWN_OPTIONS });
     this.#redis.on("error", (error) => this.close(error)).on("end", () => this.close());
@@ -105,7 +105,6 @@ export class Connection {
   }
 
   #write(commands: Command[]): Promise<unknown[]> {
-    this.late?.release(this.#redis);
     this.#reading = commands[0]?.[0] === "XREADGROUP";
     this.#redis.stream.cork();
     const replies = commands.map(([name, ...words]) => this.#redis.callBuffer(name, words).catch((e: unknown) => e));

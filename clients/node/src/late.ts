@@ -1,35 +1,32 @@
 import type { Redis } from "ioredis";
 
+const WAIT_MS = 120_000; // a little longer than Linux repeats the bytes of a closed connection
+
 /**
- * Keeps the socket of a read that has ended in silence. After an outage the kernel still sends that
- * read, which would take messages that nobody receives. A reset discards it, but is sent only
- * once, and a server that misses it keeps the connection. So it waits for a new one to that server.
+ * Keeps the sockets of reads that have ended in silence, until the server hangs up too. After an
+ * outage the kernel still sends such a read, which takes messages that nobody receives.
+ *
+ * A reset would discard it. But that is sent only once, and a server that misses it counts the
+ * connection against maxclients for minutes.
  */
-export class LateRead {
-  #redis?: Redis;
+export class LateReads {
+  /** Runs when a read is over. */
+  onEnd?: () => void;
+  readonly #kept = new Set<Redis>();
 
   /** Ends the connection for the server. */
   keep(silent: Redis): void {
-    this.close();
-    this.#redis = silent;
+    this.#kept.add(silent);
+    const timer = setTimeout(() => silent.disconnect(), WAIT_MS).unref();
+    silent.stream.once("close", () => {
+      clearTimeout(timer);
+      if (this.#kept.delete(silent)) this.onEnd?.();
+    });
     silent.stream.end();
   }
 
-  /** Closes the kept socket, with a reset if `fresh` leads to the same server. */
-  release(fresh: Redis): void {
-    const kept = this.#redis?.stream;
-    if (!kept) return;
-    const sameServer = kept.remoteAddress === fresh.stream.remoteAddress && kept.remotePort === fresh.stream.remotePort;
-    try {
-      if (sameServer) kept.resetAndDestroy();
-    } catch {
-      // Node resets only plain TCP connections.
-    }
-    this.close();
-  }
-
   close(): void {
-    this.#redis?.disconnect();
-    this.#redis = undefined;
+    for (const silent of this.#kept) silent.disconnect();
+    this.#kept.clear();
   }
 }

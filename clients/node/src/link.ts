@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { types } from "node:util";
 import { ReplyError } from "ioredis";
 import { type Caller, Connection } from "./connection";
-import { LateRead } from "./late";
+import { LateReads } from "./late";
 import type { Server } from "./server";
 import type { Command } from "./values";
 
@@ -40,8 +40,8 @@ function streamOf(command: Command): string {
 export class Link {
   /** The connection of the last request. */
   last?: Connection;
+  readonly lateReads = new LateReads();
   readonly #connections = new Map<string, Connection>();
-  readonly #late = new LateRead();
 
   constructor(private readonly server: Server) {}
 
@@ -57,7 +57,7 @@ export class Link {
       const options = await this.server.leader(streamOf(commands[0]), timeout, caller?.signal);
       key = `${options.host}:${options.port}`;
       connection = this.#connections.get(key);
-      if (!connection || connection.failure) connection = new Connection(options, this.#late);
+      if (!connection || connection.failure) connection = new Connection(options, this.lateReads);
       this.#connections.set(key, connection);
     } catch (error) {
       if (!caller?.signal?.aborted) this.server.forgetLeaders();
@@ -91,7 +91,7 @@ export class Link {
   close(): void {
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
-    this.#late.close();
+    this.lateReads.close();
   }
 }
 

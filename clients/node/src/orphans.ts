@@ -1,6 +1,6 @@
 import type { Group } from "./group";
 import type { Retrier } from "./link";
-import type { State } from "./state";
+import { type State, TICK } from "./state";
 
 const PAGE = 1000;
 const RECHECK_MS = 1000; // by then a broken read is no longer blocked at the server
@@ -24,6 +24,13 @@ export class Orphans {
   readFailed(): void {
     this.#searchAt = performance.now();
     this.#recheckAt = this.#searchAt + RECHECK_MS;
+  }
+
+  /** Has the reader search now and once more, even if all slots are taken. */
+  lateReadEnded(): void {
+    this.readFailed();
+    this.state.wakeReader();
+    setTimeout(() => this.state.wakeReader(), RECHECK_MS + TICK).unref(); // a timer may be early
   }
 
   /** No read may be in flight, because its messages would look like orphans. */

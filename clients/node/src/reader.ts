@@ -37,6 +37,7 @@ export class Reader {
     checkHandler(handler);
     this.#handler = aroundHandler(state.settings.middleware, handler);
     this.#orphans = new Orphans(state);
+    link.lateReads.onEnd = () => this.#orphans.lateReadEnded();
     const rules = { giveUp: () => state.stopping, observe: state.observe, waitsForMemory: true };
     this.#server = new Retrier(link, rules);
     this.#reads = new Retrier(link, {
@@ -67,10 +68,10 @@ export class Reader {
 
   async #fill(): Promise<void> {
     const { state } = this;
+    if (this.#orphans.due) return this.#orphans.search(this.#server);
     const [groups, count] = await state.awaitRoom();
     if (!count) return;
     for (const group of state.groups) await group.maintain(this.#server);
-    if (this.#orphans.due) return this.#orphans.search(this.#server);
     const batch = await this.#read(groups, count);
     for (const delivery of batch) state.admit(delivery);
     await this.#start(batch);

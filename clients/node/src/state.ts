@@ -41,7 +41,7 @@ export class State {
 
   stop(): void {
     this.stopping = true;
-    this.#wakeReader?.();
+    this.wakeReader();
   }
 
   /** Stops the worker. The first error counts. */
@@ -64,16 +64,19 @@ export class State {
     else this.groups[0].log("info", "the server answers again");
   };
 
-  /** Returns the groups to read and a number of messages, which is 0 at a stop. */
+  /** Returns the groups to read and a number of messages, which is 0 after a wait. */
   async awaitRoom(): Promise<[Group[], number]> {
     const slots = this.settings.concurrency;
-    while (!this.stopping) {
-      const groups = this.groups.filter((group) => group.unsettled < slots);
-      const count = slots - Math.max(this.#inSlots.size, ...groups.map((group) => group.unsettled));
-      if (groups.length && count > 0) return [groups, count];
-      await new Promise((resolve) => (this.#wakeReader = resolve));
-    }
+    const groups = this.groups.filter((group) => group.unsettled < slots);
+    const count = slots - Math.max(this.#inSlots.size, ...groups.map((group) => group.unsettled));
+    if (groups.length && count > 0) return [groups, count];
+    await new Promise((resolve) => (this.#wakeReader = resolve));
     return [[], 0];
+  }
+
+  wakeReader(): void {
+    this.#wakeReader?.();
+    this.#wakeReader = undefined;
   }
 
   admit(delivery: Delivery): void {
@@ -85,8 +88,7 @@ export class State {
   /** Frees the slot of a delivery, which keeps its heartbeats. */
   freeSlot(delivery: Delivery): void {
     this.#inSlots.delete(delivery);
-    this.#wakeReader?.();
-    this.#wakeReader = undefined;
+    this.wakeReader();
   }
 
   /** Frees the slot of a stuck handler, also for messages of its own stream. */

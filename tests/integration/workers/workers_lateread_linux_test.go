@@ -3,7 +3,6 @@ package workers
 import (
 	"os"
 	"runtime"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -14,9 +13,9 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// TestClosedConnectionReadsNothing silences the connections that idle workers have. Once they have
-// new ones, the kernel must not send the old reads: nobody would get their messages.
-func TestClosedConnectionReadsNothing(t *testing.T) {
+// TestLateReadCostsNoAttempt silences the connections that idle workers have. The kernel sends their
+// reads when the workers have new connections, and no free slot.
+func TestLateReadCostsNoAttempt(t *testing.T) {
 	t.Parallel()
 	o := newOutage(t)
 	o.startWorkers("SLOTS=1")
@@ -24,69 +23,26 @@ func TestClosedConnectionReadsNothing(t *testing.T) {
 	o.drop(o.toServer())
 	o.awaitClosed()
 	o.drop(old)
-	o.wantNoLateRead()
+	o.wantLateReadsUndone()
 }
 
 // TestOutageLeavesNoConnection drops all but TCP's bare acknowledgements, so the server has nothing
-// to send again. It must still learn of each closed connection, which counts against maxclients.
+// to send again. The old connections stay cut until the workers have new ones. The server must still
+// learn of each closed connection, which counts against maxclients.
 func TestOutageLeavesNoConnection(t *testing.T) {
 	t.Parallel()
 	o := newOutage(t)
 	o.startWorkers("SLOTS=1")
+	old := o.connections()
 	o.drop(o.toServer() + " tcp flags != ack")
 	o.awaitClosed()
+	o.drop(old + " tcp flags != ack")
+	o.startThirdJobs()
 	o.end()
-	o.wantNoDeadConnection()
-}
-
-// TestFailoverLeavesNoConnection is the same for workers that find another leader during the outage.
-// The old one would miss a reset.
-func TestFailoverLeavesNoConnection(t *testing.T) {
-	t.Parallel()
-	o := newNetwork(t)
-	c := kit.StartTrio(t, kit.PlainBinary)
-	o.server = c.Leader()
-	o.port = kit.PortIn(o.server.Addr)
-	for _, p := range c.Nodes {
-		p.Client().Want("+OK", "ACL", "SETUSER", "owner", "on", ">workers-password", "~*", "+@all")
-	}
-	for _, kind := range workerKinds {
-		s := newWorkerScene(t, kind, c.Leader, c.Follower().Addr+","+o.server.Addr)
-		s.user = "owner"
-		o.workers[s] = s.start("SLOTS=1")
-	}
-	o.awaitStart()
-	o.drop(o.toServer() + " tcp flags != ack")
-	o.awaitNoticed()
-	c.LeadElsewhere(o.server)
-	for s := range o.workers {
-		s.add("a")
-	}
-	for s := range o.workers {
-		s.await("start a")
-	}
-	o.end()
-	o.wantNoDeadConnection()
-}
-
-// TestRefusedWorkerFreesItsConnection keeps a worker out by maxclients. It must leave its old
-// connection to the kernel, which repeats an orderly close until it arrives, but no reset.
-func TestRefusedWorkerFreesItsConnection(t *testing.T) {
-	t.Parallel()
-	o := newOutage(t)
-	o.kinds = []string{"go"}
-	o.startWorkers("SLOTS=1")
-	c := o.server.Client()
-	c.Want("+OK", "CONFIG", "SET", "maxclients", strconv.Itoa(c.Number("clients", "connected_clients")))
-	o.drop(o.connections() + " tcp flags != ack")
-	o.awaitClosed()
-	refused := c.Number("stats", "rejected_connections") // heartbeats may be among them
-	kit.Until(t, "the reader is refused", func() bool { return c.Number("stats", "rejected_connections") > refused+5 })
-	o.end()
-	for s := range o.workers {
-		s.add("a")
-		s.await("start a")
-	}
+	kit.Until(t, "the server closes them too", func() bool {
+		accepted := outputOf(t, "ss -Htn state established sport "+o.port+" or sport "+o.tlsPort)
+		return strings.Count(accepted, "127.0.0.1") == strings.Count(o.sockets("established"), "127.0.0.1")
+	})
 }
 
 // TestAcknowledgementOutlivesItsWorker ends workers during an outage. The kernel still delivers
@@ -103,7 +59,13 @@ func TestAcknowledgementOutlivesItsWorker(t *testing.T) {
 			for s := range o.workers {
 				s.open("b")
 			}
-			o.awaitNoticed()
+			for s := range o.workers {
+				if s.kind == "work" {
+					s.await("trying again")
+				} else {
+					s.await("waiting for the server")
+				}
+			}
 			for _, w := range o.workers {
 				w.Kill()
 			}
@@ -113,9 +75,9 @@ func TestAcknowledgementOutlivesItsWorker(t *testing.T) {
 	}
 }
 
-// TestRepeatedAcknowledgementEndsItsRead silences only the connections that busy workers have. Once
-// a new one has carried the acknowledgement, the read that Go sent along must be gone.
-func TestRepeatedAcknowledgementEndsItsRead(t *testing.T) {
+// TestLateRefillCostsNoAttempt silences only the connections that busy workers have. Go sends a read
+// along with an acknowledgement.
+func TestLateRefillCostsNoAttempt(t *testing.T) {
 	t.Parallel()
 	o := newOutage(t)
 	o.startWorkers("SLOTS=1")
@@ -127,7 +89,7 @@ func TestRepeatedAcknowledgementEndsItsRead(t *testing.T) {
 	for s := range o.workers {
 		s.awaitPending(0)
 	}
-	o.wantNoLateRead()
+	o.wantLateReadsUndone()
 }
 
 // outage is a server and a worker of each kind, in a network that can drop their packets.
@@ -136,31 +98,24 @@ type outage struct {
 	server        *kit.Process
 	port, tlsPort string
 	authority     string // the path of its certificate
-	kinds         []string
 	workers       map[*workerScene]*suite.Process
 }
 
-// newNetwork returns an outage that has no server yet.
-func newNetwork(t *testing.T) *outage {
+func newOutage(t *testing.T) *outage {
 	suite.Long(t, "connections time out")
 	kit.NeedPythonLibrary(t)
 	kit.NeedNodeLibrary(t)
 	enterOwnNetwork(t)
-	return &outage{t: t, tlsPort: kit.FreePort(t), workers: map[*workerScene]*suite.Process{}}
-}
-
-func newOutage(t *testing.T) *outage {
-	o := newNetwork(t)
 	certs := kit.NewCertificates(t)
-	o.authority = certs.Path("ca.crt")
-	o.kinds = append([]string{"tls"}, workerKinds...)
+	o := &outage{t: t, tlsPort: kit.FreePort(t), authority: certs.Path("ca.crt")}
 	o.server = kit.StartTCP(t, kit.PlainBinary, append(certs.Flags(o.tlsPort), "--tls-auth-clients", "no")...)
 	o.port = kit.PortIn(o.server.Addr)
 	return o
 }
 
 func (o *outage) startWorkers(slots string) {
-	for _, kind := range o.kinds {
+	o.workers = map[*workerScene]*suite.Process{}
+	for _, kind := range append([]string{"tls"}, workerKinds...) {
 		s := newWorkerScene(o.t, kind, func() *kit.Process { return o.server }, o.server.Addr)
 		s.allowAll()
 		if kind == "tls" {
@@ -169,10 +124,6 @@ func (o *outage) startWorkers(slots string) {
 		}
 		o.workers[s] = s.start(slots)
 	}
-	o.awaitStart()
-}
-
-func (o *outage) awaitStart() {
 	for s := range o.workers {
 		s.await("worker started")
 	}
@@ -191,6 +142,16 @@ func (o *outage) startSecondJobs() {
 	}
 	for s := range o.workers {
 		s.await("start b")
+	}
+}
+
+// startThirdJobs leaves each worker with the job c.
+func (o *outage) startThirdJobs() {
+	for s := range o.workers {
+		s.add("c")
+	}
+	for s := range o.workers {
+		s.await("start c")
 	}
 }
 
@@ -217,45 +178,28 @@ func (o *outage) connections() string {
 	return "sport { " + strings.Join(ports, ", ") + " }"
 }
 
-func (o *outage) awaitNoticed() {
-	for s := range o.workers {
-		if s.kind == "work" {
-			s.await("trying again")
-		} else {
-			s.await("waiting for the server")
-		}
-	}
-}
-
 func (o *outage) awaitClosed() {
 	kit.Until(o.t, "the workers close their connections", func() bool { return o.sockets("established") == "" })
 }
 
-// wantNoLateRead gives each worker a job over a new connection, and ends both it and the outage.
-// Nobody may then take the next job.
-func (o *outage) wantNoLateRead() {
+// wantLateReadsUndone fills each worker's slot over a new connection, and ends the outage. The job
+// that an old read then takes must come back while the slot is busy, and run as a first attempt.
+func (o *outage) wantLateReadsUndone() {
+	o.startThirdJobs()
 	for s := range o.workers {
-		s.add("c")
-	}
-	for s, w := range o.workers {
-		s.await("start c")
-		w.Kill()
 		s.add("d")
 	}
 	o.end()
-	o.wantPending(1)
+	for s := range o.workers {
+		s.await("gave back")
+		s.open("c")
+		s.await("start d 1")
+	}
 }
 
 func (o *outage) end() {
 	outputOf(o.t, "nft delete table inet cut")
 	kit.Until(o.t, "the kernel has nothing to send", func() bool { return o.sockets("fin-wait-1") == "" })
-}
-
-func (o *outage) wantNoDeadConnection() {
-	kit.Until(o.t, "the server closes them too", func() bool {
-		accepted := outputOf(o.t, "ss -Htn state established sport "+o.port+" or sport "+o.tlsPort)
-		return strings.Count(accepted, "127.0.0.1") == strings.Count(o.sockets("established"), "127.0.0.1")
-	})
 }
 
 func (o *outage) wantPending(n int) {

@@ -14,7 +14,7 @@ from typing import Any
 
 import redis
 
-from ._late import LateRead
+from ._late import LateReads
 from ._server import Address, Server
 from ._values import Command
 
@@ -75,8 +75,8 @@ class Link:
         self.server = server
         self.address: Address = server.dialer.address  # of the last request
         self.unanswered = 0  # so many commands at the end of the last request may have run without a reply
+        self.late_reads = LateReads()
         self._connections: dict[Address, Any] = {}
-        self._late_read = LateRead()
 
     def send(self, commands: list[Command], timeout: float = SILENCE, deadline: float = math.inf) -> list[Any]:
         """Tries a pipeline once, and returns a reply or a RedisError for each command.
@@ -103,11 +103,10 @@ class Link:
             stream = _stream_of(commands[0])
             connection = self._connected(stream, deadline) if deadline < math.inf else self._connection(stream, timeout)
             connection.send_packed_command(chunks())
-            self._late_read.release(connection._sock)
             reads = commands[0][0] == "XREADGROUP"
             if (reads or timeout < connection.socket_timeout) and not connection.can_read(timeout):
                 if reads:
-                    self._late_read.keep(connection._sock)
+                    self.late_reads.keep(connection._sock)
                 raise redis.TimeoutError(f"no reply within {timeout} seconds")
             for _ in commands:
                 limit_wait()
@@ -176,7 +175,7 @@ class Link:
         return isinstance(reply, redis.ConnectionError | redis.TimeoutError)
 
     def close(self) -> None:
-        self._late_read.close()
+        self.late_reads.close()
         self._disconnect()
 
     def _disconnect(self) -> None:

@@ -25,8 +25,11 @@ class Orphans:
 
     def observe_read(self, error: Exception | None, failures: int) -> None:
         if error:
-            self._due = [-math.inf, time.monotonic() + _RECHECK]
+            self.note_failure()
         self._state.observe(error, failures)
+
+    def note_failure(self) -> None:
+        self._due = [-math.inf, time.monotonic() + _RECHECK]
 
     def search_if_due(self, server: Retrier) -> None:
         while self._due and time.monotonic() >= self._due[0]:

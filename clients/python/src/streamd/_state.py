@@ -166,10 +166,11 @@ class State:
         return Health(not ended, not reason, reason, running, len(self.stuck))
 
     def await_room(self) -> tuple[list[str], int]:
-        """Returns the streams to read and a number of messages, or no streams at a stop."""
+        """Returns the streams to read and a number of messages, or no streams at a stop or after a while."""
         slots = self.settings.concurrency
+        deadline = time.monotonic() + TICK
         with self._changed:
-            while not self.stopping:
+            while not self.stopping and time.monotonic() < deadline:
                 counts = {name: self._counts[g] for name, g in self.groups.items() if self._counts[g] < slots}
                 if counts and len(self._in_slots) < slots:
                     return list(counts), slots - max(len(self._in_slots), *counts.values())
