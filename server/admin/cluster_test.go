@@ -248,16 +248,18 @@ func TestSlotsListFollowers(t *testing.T) {
 	}
 }
 
-// With useReplicas, node-redis would wait for the last dead node after the majority is back.
-func TestSlotsListNoFailedReplicaForNodeRedis(t *testing.T) {
+// node-redis and redis-py would wait for the last dead node after the majority is back.
+func TestSlotsListNoFailedReplicaForTheirReaders(t *testing.T) {
 	top := threeNodes()
 	top.Nodes[1].Health = facts.Failed
 	top.Shards[0].Lost = true
 	top.Shards[1].Lost = true
-	r := newClusterAdmin(t, top)
-	reply(r, "a", "CLIENT", "SETINFO", "LIB-NAME", "node-redis")
-	if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Contains(got, idC) {
-		t.Error(got)
+	for _, greeting := range []string{"CLIENT SETINFO LIB-NAME node-redis", "READONLY"} {
+		r := newClusterAdmin(t, top)
+		reply(r, "a", strings.Fields(greeting)...)
+		if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Contains(got, idC) {
+			t.Errorf("after %s: %s", greeting, got)
+		}
 	}
 }
 

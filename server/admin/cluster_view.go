@@ -141,10 +141,8 @@ func slotRange(r facts.SlotRange) string {
 
 func clusterSlots(c *command.Ctx, t *session.Topology) {
 	ranges := 0
-	withFailed := lacksMajority(t) && !isNodeRedis(c.S)
-	// The SCAN of a READONLY connection covers all replicas of a node, so with more primaries it would
-	// repeat keys.
-	withLeaders := c.S.ReadOnly || isNodeRedis(c.S)
+	withLeaders := mayReadReplicas(c.S)
+	withFailed := !withLeaders && lacksMajority(t)
 	at := c.W.Begin()
 	for _, r := range sortedRanges(t) {
 		nodes := serving(t, r.shard, withFailed, withLeaders)
@@ -177,9 +175,13 @@ func lacksMajority(t *session.Topology) bool {
 	return 2*failed >= len(t.Nodes)
 }
 
-// isNodeRedis reports whether a client needs the working replicas in its map, and no others. It gets
-// away from a frozen leader only by a replica's MOVED, and waits for each replica until it connects.
-func isNodeRedis(s *session.Session) bool { return strings.HasPrefix(s.LibName, "node-redis") }
+// mayReadReplicas reports whether a client needs all working replicas in its map, and no failed one,
+// for which it would wait. The SCAN of a READONLY connection covers all replicas of a node, so with
+// more primaries it would repeat keys. node-redis sends no READONLY before it asks, and gets away
+// from a frozen leader only by a replica's MOVED.
+func mayReadReplicas(s *session.Session) bool {
+	return s.ReadOnly || strings.HasPrefix(s.LibName, "node-redis")
+}
 
 // serving returns the nodes that clients of a shard may turn to, its leader first. Most clients give
 // a node one role, so the leaders of other shards are left out without withLeaders.
