@@ -34,6 +34,8 @@ type link struct {
 	node    *redis.Client // the node of a cluster whose options private has
 	timeout time.Duration // for a whole round trip, with dial and login; 0: none
 	server  atomic.Value  // the address of the last connection, as a string
+
+	silent atomic.Pointer[net.Conn] // the last socket of closeSilent
 }
 
 // client returns the link's private client. It falls back to the caller's client if that does not
@@ -167,7 +169,7 @@ func (l *link) watching(dial dialer, silence time.Duration) dialer {
 			return nil, err
 		}
 		l.server.Store(fmt.Sprint(conn.RemoteAddr()))
-		return &watchedConn{Conn: conn, silence: silence, orphans: &l.w.orphans}, nil
+		return &watchedConn{Conn: conn, silence: silence, link: l}, nil
 	}
 }
 
@@ -175,7 +177,7 @@ func (l *link) watching(dial dialer, silence time.Duration) dialer {
 type watchedConn struct {
 	net.Conn
 	silence  time.Duration
-	orphans  *orphans
+	link     *link
 	timedOut atomic.Bool // the wait for a reply has ended in silence
 }
 
@@ -198,10 +200,10 @@ func (c *watchedConn) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
-// Close leaves a silent connection to orphans, because it may carry a read.
+// Close leaves a silent connection to the link, because it may carry a read.
 func (c *watchedConn) Close() error {
 	if c.timedOut.Swap(false) {
-		return c.orphans.closeSilent(c.Conn)
+		return c.link.closeSilent(c.Conn)
 	}
 	return c.Conn.Close()
 }

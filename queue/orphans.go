@@ -36,6 +36,15 @@ func (o *orphans) noteFailure() {
 	o.searched = false
 }
 
+// searchSoon has the reader search now and after orphanWait, even if all slots are taken.
+func (o *orphans) searchSoon() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.noteFailure()
+	o.w.slots.interrupt()
+	time.AfterFunc(orphanWait, o.w.slots.interrupt)
+}
+
 // beginRefill takes mu, and reports whether it did. While a search is owed, only the reader reads.
 func (o *orphans) beginRefill() bool {
 	if !o.mu.TryLock() {

@@ -1,5 +1,5 @@
 import { Redis, type RedisOptions } from "ioredis";
-import type { LateReads } from "./late";
+import type { LateRead } from "./late";
 import type { Command } from "./values";
 
 const WATCH_MS = 100;
@@ -48,7 +48,7 @@ export class Connection {
 
   constructor(
     options: RedisOptions,
-    private readonly late?: LateReads,
+    private readonly late?: LateRead,
   ) {
     this.#redis = new Redis({ ...options, ...OWN_OPTIONS });
     this.#redis.on("error", (error) => this.close(error)).on("end", () => this.close());

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { types } from "node:util";
 import { ReplyError } from "ioredis";
 import { type Caller, Connection } from "./connection";
-import { LateReads } from "./late";
+import { LateRead } from "./late";
 import type { Server } from "./server";
 import type { Command } from "./values";
 
@@ -40,7 +40,7 @@ function streamOf(command: Command): string {
 export class Link {
   /** The connection of the last request. */
   last?: Connection;
-  readonly lateReads = new LateReads();
+  readonly lateRead = new LateRead();
   readonly #connections = new Map<string, Connection>();
 
   constructor(private readonly server: Server) {}
@@ -57,7 +57,7 @@ export class Link {
       const options = await this.server.leader(streamOf(commands[0]), timeout, caller?.signal);
       key = `${options.host}:${options.port}`;
       connection = this.#connections.get(key);
-      if (!connection || connection.failure) connection = new Connection(options, this.lateReads);
+      if (!connection || connection.failure) connection = new Connection(options, this.lateRead);
       this.#connections.set(key, connection);
     } catch (error) {
       if (!caller?.signal?.aborted) this.server.forgetLeaders();
@@ -91,7 +91,7 @@ export class Link {
   close(): void {
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
-    this.lateReads.close();
+    this.lateRead.close();
   }
 }
 

@@ -37,7 +37,7 @@ export class Reader {
     checkHandler(handler);
     this.#handler = aroundHandler(state.settings.middleware, handler);
     this.#orphans = new Orphans(state);
-    link.lateReads.onEnd = () => this.#orphans.lateReadEnded();
+    link.lateRead.onEnd = () => this.#orphans.lateReadEnded();
     const rules = { giveUp: () => state.stopping, observe: state.observe, waitsForMemory: true };
     this.#server = new Retrier(link, rules);
     this.#reads = new Retrier(link, {

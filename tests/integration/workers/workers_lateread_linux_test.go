@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"fmt"
 	"os"
 	"runtime"
 	"strings"
@@ -90,6 +91,34 @@ func TestLateRefillCostsNoAttempt(t *testing.T) {
 		s.awaitPending(0)
 	}
 	o.wantLateReadsUndone()
+}
+
+// TestSilentReadsKeepOneSocket pauses writes, so that one read after the other falls silent.
+func TestSilentReadsKeepOneSocket(t *testing.T) {
+	t.Parallel()
+	o := newOutage(t)
+	o.startWorkers("SLOTS=1")
+	descriptors := func(w *suite.Process) int {
+		return len(kit.Must[[]os.DirEntry](t)(os.ReadDir(fmt.Sprintf("/proc/%d/fd", w.Cmd.Process.Pid))))
+	}
+	c := o.server.Client()
+	accepted := func() int { return c.Number("stats", "total_connections_received") }
+	awaitRounds := func(n int) {
+		enough := accepted() + n*len(o.workers)
+		kit.Until(t, "reads time out", func() bool { return accepted() >= enough })
+	}
+	c.Want("+OK", "CLIENT", "PAUSE", "3600000", "WRITE")
+	awaitRounds(2)
+	before := map[*workerScene]int{}
+	for s, w := range o.workers {
+		before[s] = descriptors(w)
+	}
+	awaitRounds(5)
+	for s, w := range o.workers {
+		if now := descriptors(w); now > before[s]+2 {
+			t.Errorf("%s went from %d to %d descriptors", s.stream, before[s], now)
+		}
+	}
 }
 
 // outage is a server and a worker of each kind, in a network that can drop their packets.

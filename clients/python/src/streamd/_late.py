@@ -1,14 +1,14 @@
-"""Reads that have ended in silence."""
+"""A read that has ended in silence."""
 
 import socket
-import time
+import threading
 from contextlib import suppress
 
 _WAIT = 120  # seconds; a little longer than Linux repeats the bytes of a closed connection
 
 
-class LateReads:
-    """Keeps the sockets of such reads until the server hangs up too.
+class LateRead:
+    """Keeps the socket of the last such read until the server hangs up too.
 
     After an outage the kernel still sends the read, which takes messages that nobody receives. A
     reset would discard it. But that is sent only once, and a server that misses it counts the
@@ -16,34 +16,44 @@ class LateReads:
     """
 
     def __init__(self) -> None:
-        self._deadlines: dict[socket.socket, float] = {}
+        self._socket: socket.socket | None = None
+        self._drainer: threading.Thread | None = None
 
     def keep(self, silent: socket.socket) -> None:
         """Ends the connection for the server. It keeps a duplicate, which redis-py cannot shut down."""
-        with suppress(OSError):  # the socket is broken, or no descriptor is free
-            kept = socket.fromfd(silent.fileno(), silent.family, silent.type)
-            self._deadlines[kept] = time.monotonic() + _WAIT
+        self.close()
+        try:
+            self._socket = socket.fromfd(silent.fileno(), silent.family, silent.type)
             silent.close()
-            kept.setblocking(False)
-            kept.shutdown(socket.SHUT_WR)
+            self._socket.settimeout(_WAIT)
+            self._socket.shutdown(socket.SHUT_WR)
+            drainer = threading.Thread(target=_drain, args=[self._socket], name="streamd-late", daemon=True)
+            drainer.start()
+            self._drainer = drainer
+        except (OSError, RuntimeError):  # the socket is broken, or no descriptor or thread is free
+            self.close()
 
     def collect(self) -> bool:
-        """Closes the sockets whose reads are over, and reports whether there were any."""
-        over = [kept for kept, deadline in self._deadlines.items() if _has_ended(kept) or time.monotonic() > deadline]
-        for kept in over:
-            del self._deadlines[kept]
-            kept.close()
-        return bool(over)
+        """Closes the socket if its read is over, and reports whether it did."""
+        if not self._drainer or self._drainer.is_alive():
+            return False
+        self.close()
+        return True
 
     def close(self) -> None:
-        while self._deadlines:
-            self._deadlines.popitem()[0].close()
+        if not self._socket:
+            return
+        with suppress(OSError):  # the connection has ended
+            self._socket.shutdown(socket.SHUT_RDWR)
+        if self._drainer:
+            self._drainer.join()
+        self._socket.close()
+        self._socket = None
+        self._drainer = None
 
 
-def _has_ended(kept: socket.socket) -> bool:
-    try:
+def _drain(kept: socket.socket) -> None:
+    """The server counts the connection until it has sent the whole reply."""
+    with suppress(OSError):  # the read may have run before an error too
         while kept.recv(1 << 16):
             pass
-    except OSError as error:
-        return not isinstance(error, BlockingIOError)
-    return True

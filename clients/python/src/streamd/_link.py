@@ -14,7 +14,7 @@ from typing import Any
 
 import redis
 
-from ._late import LateReads
+from ._late import LateRead
 from ._server import Address, Server
 from ._values import Command
 
@@ -75,7 +75,7 @@ class Link:
         self.server = server
         self.address: Address = server.dialer.address  # of the last request
         self.unanswered = 0  # so many commands at the end of the last request may have run without a reply
-        self.late_reads = LateReads()
+        self.late_read = LateRead()
         self._connections: dict[Address, Any] = {}
 
     def send(self, commands: list[Command], timeout: float = SILENCE, deadline: float = math.inf) -> list[Any]:
@@ -106,7 +106,7 @@ class Link:
             reads = commands[0][0] == "XREADGROUP"
             if (reads or timeout < connection.socket_timeout) and not connection.can_read(timeout):
                 if reads:
-                    self.late_reads.keep(connection._sock)
+                    self.late_read.keep(connection._sock)
                 raise redis.TimeoutError(f"no reply within {timeout} seconds")
             for _ in commands:
                 limit_wait()
@@ -175,7 +175,7 @@ class Link:
         return isinstance(reply, redis.ConnectionError | redis.TimeoutError)
 
     def close(self) -> None:
-        self.late_reads.close()
+        self.late_read.close()
         self._disconnect()
 
     def _disconnect(self) -> None:

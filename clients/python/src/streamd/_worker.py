@@ -112,7 +112,7 @@ class Worker:
             host, port = link.address
             state.log(INFO, "worker started", server=f"{host}:{port}" if port else host)
             while not state.stopping:
-                if link.late_reads.collect():
+                if link.late_read.collect():
                     self._orphans.note_failure()
                 self._orphans.search_if_due(server)  # even if all slots are taken
                 self._read(server, reads)
