@@ -19,7 +19,7 @@ var released = []string{
 }
 
 // mixScript takes a directory, a commit and the patterns. The directory becomes a clone, because
-// the tests read earlier releases from the history.
+// the tests read earlier releases from the history. The release's workspace gets today's version of Go.
 const mixScript = `
 	dir=$1 commit=$2
 	shift 2
@@ -28,6 +28,7 @@ const mixScript = `
 		while IFS= read -r -d '' file; do [ ! -e "$file" ] || printf '%s\0' "$file"; done |
 		tar -c --null -T - | tar -x -C "$dir"
 	git archive "$commit" -- "$@" | tar -x -C "$dir"
+	go -C "$dir/tests/integration/clients" work use
 	for modules in {clients,tests/integration}/node/node_modules; do
 		ln -s "$PWD/$modules" "$dir/$modules"
 	done`
