@@ -24,6 +24,12 @@ var corrections = map[string][]correction{
 		files: "tests/integration/internal/kit/cluster.go",
 		old:   `status.Level == cluster.FeatureLevel`,
 		new:   `status.Level > 0 && status.Level == min(status.Nodes[0].Level, cluster.FeatureLevel)`,
+	}, {
+		wrong: "its script expects the package redis to be version 5, which speaks RESP2",
+		pkg:   foreignClients, test: "TestSecureClients",
+		files: "tests/integration/node/secure.js",
+		old:   `require("redis")`,
+		new:   `require("old-redis")`,
 	}},
 }
 
