@@ -249,12 +249,12 @@ func TestSlotsListFollowers(t *testing.T) {
 }
 
 // node-redis and redis-py would wait for the last dead node after the majority is back.
-func TestSlotsListNoFailedReplicaForTheirReaders(t *testing.T) {
+func TestSlotsListNoFailedReplicaForClientsThatWait(t *testing.T) {
 	top := threeNodes()
 	top.Nodes[1].Health = facts.Failed
 	top.Shards[0].Lost = true
 	top.Shards[1].Lost = true
-	for _, greeting := range []string{"CLIENT SETINFO LIB-NAME node-redis", "READONLY"} {
+	for _, greeting := range []string{"CLIENT SETINFO LIB-NAME node-redis", "CLIENT SETINFO LIB-NAME redis-py", "READONLY"} {
 		r := newClusterAdmin(t, top)
 		reply(r, "a", strings.Fields(greeting)...)
 		if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Contains(got, idC) {

@@ -142,7 +142,8 @@ func slotRange(r facts.SlotRange) string {
 func clusterSlots(c *command.Ctx, t *session.Topology) {
 	ranges := 0
 	withLeaders := mayReadReplicas(c.S)
-	withFailed := !withLeaders && lacksMajority(t)
+	// redis-py connects to a listed node, and by default has no timeout for a silent one.
+	withFailed := !withLeaders && !strings.HasPrefix(c.S.LibName, "redis-py") && lacksMajority(t)
 	at := c.W.Begin()
 	for _, r := range sortedRanges(t) {
 		nodes := serving(t, r.shard, withFailed, withLeaders)
