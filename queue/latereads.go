@@ -3,7 +3,6 @@ package queue
 import (
 	"context"
 	"crypto/tls"
-	"io"
 	"net"
 	"time"
 )
@@ -12,8 +11,8 @@ import (
 const lateReadWait = 2 * time.Minute
 
 // closeSilent ends a connection that has fallen silent. After an outage the kernel still sends its
-// read, which takes messages that nobody receives. So a search follows once the server hangs up too.
-// A link keeps only its last such socket.
+// read, which takes messages that nobody receives. So a search follows once the server answers or
+// hangs up. The rest of the reply would only take bandwidth. A link keeps only its last such socket.
 //
 // A reset would discard the read. But it is sent only once, and a server that misses it counts the
 // connection against maxclients for minutes.
@@ -30,7 +29,7 @@ func (l *link) closeSilent(conn net.Conn) error {
 	}
 	go func() {
 		stop := context.AfterFunc(l.w.reading, func() { _ = conn.Close() })
-		_, _ = io.Copy(io.Discard, conn) // the read may have run before an error too
+		_, _ = conn.Read(make([]byte, 64<<10)) // the read may have run before an error too
 		_ = conn.Close()
 		if stop() {
 			l.w.orphans.searchSoon()

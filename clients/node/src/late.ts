@@ -3,8 +3,8 @@ import type { Redis } from "ioredis";
 const WAIT_MS = 120_000; // a little longer than Linux repeats the bytes of a closed connection
 
 /**
- * Keeps the socket of the last read that has ended in silence, until the server hangs up too. After
- * an outage the kernel still sends that read, which takes messages that nobody receives.
+ * Keeps the socket of the last read that has ended in silence, until the server answers or hangs
+ * up. After an outage the kernel still sends that read, which takes messages that nobody receives.
  *
  * A reset would discard it. But that is sent only once, and a server that misses it counts the
  * connection against maxclients for minutes.
@@ -25,6 +25,7 @@ export class LateRead {
       this.#kept = undefined;
       this.onEnd?.();
     });
+    silent.stream.once("data", () => silent.disconnect()); // the rest would only take bandwidth
     silent.stream.end();
   }
 

@@ -10,7 +10,7 @@ from streamd._late import LateRead
 
 
 class LateReply(unittest.TestCase):
-    def test_a_large_reply_drains_while_the_reader_is_busy(self) -> None:
+    def test_a_large_reply_is_cut_while_the_reader_is_busy(self) -> None:
         late = LateRead()
         self.addCleanup(late.close)
         silent, server = socket.socketpair()
@@ -18,7 +18,8 @@ class LateReply(unittest.TestCase):
             server.settimeout(PATIENCE)
             late.keep(silent)
             self.assertEqual(server.recv(1), b"")
-            server.sendall(bytes(8 << 20))
             self.assertFalse(late.collect())
+            with self.assertRaises(ConnectionError):
+                server.sendall(bytes(8 << 20))
         until(late.collect)
         self.assertFalse(late.collect())
