@@ -99,7 +99,7 @@ func TestSilentReadsKeepOneSocket(t *testing.T) {
 	o := newOutage(t)
 	o.startWorkers("SLOTS=1")
 	descriptors := func(w *suite.Process) int {
-		return len(kit.Must[[]os.DirEntry](t)(os.ReadDir(fmt.Sprintf("/proc/%d/fd", w.Cmd.Process.Pid))))
+		return len(kit.Must[[]os.DirEntry](t)(os.ReadDir(fmt.Sprintf("/proc/%d/fd", w.Process.Pid))))
 	}
 	c := o.server.Client()
 	accepted := func() int { return c.Number("stats", "total_connections_received") }
