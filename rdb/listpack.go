@@ -116,8 +116,15 @@ func unpack(b []byte) unpacker {
 
 // next returns the next element: a text, or nil and a number.
 func (u *unpacker) next() (text []byte, n int64) {
+	text, n, size := u.element()
+	u.take(uint64(backLength(size)))
+	return text, n
+}
+
+// element reads an element of size bytes, without the length behind it.
+func (u *unpacker) element() (text []byte, n int64, size int) {
 	head := u.byte()
-	size := 1
+	size = 1
 	switch {
 	case head < 0x80:
 		n = int64(head)
@@ -145,8 +152,7 @@ func (u *unpacker) next() (text []byte, n int64) {
 	default:
 		u.fail()
 	}
-	u.take(uint64(backLength(size)))
-	return text, n
+	return text, n, size
 }
 
 func (u *unpacker) number() int64 {
