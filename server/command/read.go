@@ -95,13 +95,22 @@ func (r *readOptions) option(c *ArgReader) (ok bool, err error) {
 	case c.Keyword("BLOCK", 1):
 		r.blockMS, err = ParseTimeout(c.Next())
 	case c.Keyword("MAXCOUNT", 1):
-		r.maxCount, err = c.positive(errMaxCount)
+		r.maxCount, err = c.integerAboveZero(errMaxCount)
 	case c.Keyword("MAXSIZE", 1):
-		r.maxSize, err = c.positive(errMaxSize)
+		r.maxSize, err = c.integerAboveZero(errMaxSize)
 	default:
 		return false, nil
 	}
 	return true, err
+}
+
+// integerAboveZero is like positive, but has the usual error for an argument that is no integer.
+func (c *ArgReader) integerAboveZero(fail resp.Error) (int64, error) {
+	n, err := c.Integer()
+	if err == nil && n < 1 {
+		return 0, fail
+	}
+	return n, err
 }
 
 // positive consumes an integer above zero; else the error is fail.
