@@ -52,6 +52,7 @@ func (r *reader) appendPack(texts [][]byte, pack []byte) [][]byte {
 	if u.bad {
 		r.fail()
 	}
+	r.misread = r.misread || u.misread
 	return texts
 }
 

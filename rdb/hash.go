@@ -136,6 +136,7 @@ func (r *reader) timedPack(v *Value, kind byte) {
 		v.DeadlinesMS = append(v.DeadlinesMS, u.number())
 	}
 	r.bad = r.bad || u.bad
+	r.misread = r.misread || u.misread
 }
 
 // soundHash reports whether each field occurs once, with a valid deadline.

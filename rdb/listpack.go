@@ -117,6 +117,9 @@ func unpack(b []byte) unpacker {
 // next returns the next element: a text, or nil and a number.
 func (u *unpacker) next() (text []byte, n int64) {
 	text, n, size := u.element()
+	if u.atShortLength(size) {
+		u.misread = true
+	}
 	u.take(uint64(backLength(size)))
 	return text, n
 }

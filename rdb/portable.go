@@ -7,13 +7,12 @@ import (
 
 // Portable converts a payload to a form that every release of this server can read, because the
 // payload will be logged and replicated. That form has a checksum, an RDB version no newer than
-// that of Redis 8.10, one of the older types, and [Widen]'s back lengths. Portable returns a
-// payload unchanged if it needs no conversion, has no such form, or is one that Decode refuses.
+// that of Redis 8.10, and one of the older types. Portable returns a payload unchanged if it needs
+// no conversion, has no such form, or is one that Decode refuses.
 //
 // correction is not empty if the payload of a stream had a wrong number of entries, which was
 // corrected. Redis before 5.0.0 could miscount them, and later versions have kept the number.
 func Portable(payload []byte) (portable []byte, correction string) {
-	payload = Widen(payload)
 	end := len(payload) - tailBytes
 	if end < 1 {
 		return payload, ""
@@ -22,7 +21,7 @@ func Portable(payload []byte) (portable []byte, correction string) {
 	value, kind := payload[:end:end], payload[0]
 	switch {
 	case kind == typeHashNamesPack, kind == typeHashNames, version >= valkey && kind == typeHashValkey:
-		if v, err := Decode(payload); err == nil {
+		if v, err := Decode(payload); err == nil && !v.Misread {
 			return v.appendHash(), ""
 		}
 		return payload, ""

@@ -71,6 +71,8 @@ type reader struct {
 	b    []byte
 	bad  bool
 	room *Decoder // memory to use again; may be nil
+
+	misread bool // see Value.Misread
 }
 
 func (r *reader) fail() {

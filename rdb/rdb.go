@@ -110,6 +110,8 @@ type Value struct {
 	Packed      bool        // the members of a set were in a listpack
 	Producers   bool        // the payload tells of idempotent producers
 	Counted     bool        // the payload says how many entries of a stream were added and read
+	// Misread says that the payload needed [Widen], so the element after a long text is wrong.
+	Misread bool
 }
 
 // sums is the table of the polynomial ad93d23594c935a9 (Jones), reflected.
@@ -244,6 +246,7 @@ func decodeTo(payload []byte, v *Value, room *Decoder) error {
 		}
 		return ErrFormat
 	}
+	v.Misread = r.misread
 	return nil
 }
 

@@ -100,7 +100,7 @@ func (r *reader) entries(kind byte) *stream.Stream {
 		if len(master) != idBytes {
 			r.fail()
 		}
-		if !readNode(s, idOf(master), r.text()) {
+		if !r.readNode(s, idOf(master), r.text()) {
 			r.fail()
 		}
 	}
@@ -122,7 +122,7 @@ func (r *reader) entries(kind byte) *stream.Stream {
 }
 
 // readNode appends the entries of a node to s. Deleted ones are put there too and then deleted: they fill the node.
-func readNode(s *stream.Stream, master stream.ID, packed []byte) bool {
+func (r *reader) readNode(s *stream.Stream, master stream.ID, packed []byte) bool {
 	u := unpack(packed)
 	live, deleted := u.number(), u.number()
 	names := make([][]byte, 0, 8)
@@ -172,6 +172,7 @@ func readNode(s *stream.Stream, master stream.ID, packed []byte) bool {
 		}
 	}
 	drop()
+	r.misread = r.misread || u.misread
 	return !u.bad && live == 0 && deleted == 0
 }
 

@@ -2,23 +2,18 @@ package rdb
 
 import "encoding/binary"
 
-const (
-	shortestBound = 1<<14 - 1 // bytes of the smallest element that can have a short back length
-	newestShort   = 15        // the last version of RDB that has them
-)
+// shortestBound is the size of the smallest element that can have a short back length.
+const shortestBound = 1<<14 - 1
 
-// Widen converts a payload of Redis 8.8 to 8.10 so that Decode reads it. These releases write the
-// back length of an element of 2^14-1, 2^21-1 or 2^28-1 bytes with one byte less than all others.
+// Widen converts a payload of Redis 8.8 to 8.10 or Valkey 9.1 so that Decode reads it. These write
+// the back length of an element of 2^14-1, 2^21-1 or 2^28-1 bytes with one byte less than others.
 // Decode itself cannot learn that form, because a payload in a log must keep its meaning.
 //
-// Widen returns any other payload unchanged, also one with a wrong checksum.
+// Widen returns any other payload unchanged, also one with a wrong checksum. It decompresses the
+// listpacks that it changes, so it is only for payloads whose decompressed size is bounded.
 func Widen(payload []byte) []byte {
 	end := len(payload) - tailBytes
 	if end < 1 {
-		return payload
-	}
-	version := binary.LittleEndian.Uint16(payload[end:])
-	if version < version88 || version > newestShort {
 		return payload
 	}
 	w := widener{reader: reader{b: payload[1:end]}, from: payload[:end]}
@@ -33,6 +28,7 @@ func Widen(payload []byte) []byte {
 	if want != sum(payload[:end+2]) {
 		return payload
 	}
+	version := binary.LittleEndian.Uint16(payload[end:])
 	return seal(append(w.to, w.from[w.copied:]...), 0, version)
 }
 
@@ -101,8 +97,7 @@ func widenPack(pack []byte) []byte {
 	for !u.bad && len(u.b) > 0 {
 		_, _, size := u.element()
 		back := backLength(size)
-		// At a bound the usual form begins with 00 ff, and the short one with 7f.
-		if size >= shortestBound && size == 1<<(7*(back-1))-1 && len(u.b) > 0 && u.b[0] == 0x7f {
+		if u.atShortLength(size) {
 			at := len(pack) - 1 - len(u.b)
 			wide = append(append(wide, pack[copied:at]...), 0, 0xff)
 			copied = at + 1
@@ -116,4 +111,10 @@ func widenPack(pack []byte) []byte {
 	wide = append(wide, pack[copied:]...)
 	binary.LittleEndian.PutUint32(wide, uint32(len(wide)))
 	return wide
+}
+
+// atShortLength reports whether a short back length follows an element of size bytes. It begins
+// with 7f, where the usual one has 00 ff.
+func (u *unpacker) atShortLength(size int) bool {
+	return size >= shortestBound && size == 1<<(7*(backLength(size)-1))-1 && len(u.b) > 0 && u.b[0] == 0x7f
 }

@@ -19,7 +19,7 @@ func listAtBound(text []byte, back ...byte) []byte {
 func TestWiden(t *testing.T) {
 	for size, back := range map[int][]byte{16378: {0x7f, 0xff}, 2097146: {0x7f, 0xff, 0xff}} {
 		text := bytes.Repeat([]byte{0x7f}, size)
-		for _, version := range []uint16{version88, newestShort} {
+		for _, version := range []uint16{version88, newest, valkey} {
 			summed := seal(listAtBound(text, back...), 0, version)
 			unsummed := slices.Concat(summed[:len(summed)-8], make([]byte, 8))
 			for _, payload := range [][]byte{summed, unsummed} {
@@ -27,6 +27,9 @@ func TestWiden(t *testing.T) {
 				wide := Widen(payload)
 				if !slices.EqualFunc(decode(t, wide).Texts, [][]byte{text, []byte("v")}, bytes.Equal) {
 					t.Errorf("%d bytes, version %d: the list has other texts", size, version)
+				}
+				if !decode(t, payload).Misread || decode(t, wide).Misread {
+					t.Errorf("%d bytes, version %d: Misread is wrong", size, version)
 				}
 				if !bytes.Equal(payload, before) || !bytes.Equal(Widen(wide), wide) {
 					t.Errorf("%d bytes, version %d: an argument was changed", size, version)
@@ -46,8 +49,6 @@ func TestWidenLeavesOtherPayloads(t *testing.T) {
 	for name, payload := range map[string][]byte{
 		"the usual form":    seal(listAtBound(text, 0, 0xff, 0xff), 0, version88),
 		"below the bound":   seal(listAtBound(text[1:], 0x7f, 0xfe), 0, version88),
-		"an older version":  seal(short(), 0, version86),
-		"a newer version":   seal(short(), 0, newestShort+1),
 		"a wrong checksum":  flipped,
 		"a wrong size":      seal(wrongSize, 0, version88),
 		"cut off":           seal(short()[:9000], 0, version88),

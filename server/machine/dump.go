@@ -195,6 +195,9 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	if v.err != nil {
 		return Refuse(w, notRestored(op.Key, v.err))
 	}
+	if v.misread && op.Known > 0 { // earlier releases have logged such payloads
+		return Refuse(w, notRestored(op.Key, rdb.ErrFormat))
+	}
 	if v.more != nil {
 		return m.join(op, old, v.more, w)
 	}

@@ -23,6 +23,8 @@ type restored struct {
 	value *Object    // the new value; it has no key yet
 	more  *rdb.Value // elements to add to the existing key; if set, value is nil
 	err   error      // the error of rdb.Decode
+
+	misread bool // see rdb.Value.Misread
 }
 
 // manyRestored reports whether the payload of a RESTORE is long. It returns false if the command is
@@ -62,9 +64,9 @@ func (p *restorePlan) value() *restored {
 		return &restored{err: err}
 	}
 	if p.joins {
-		return &restored{more: &v}
+		return &restored{more: &v, misread: v.Misread}
 	}
 	o := &Object{kind: kindOfPayload(&v)}
 	valueTypes[o.kind].load(o, &v, &p.params)
-	return &restored{value: o}
+	return &restored{value: o, misread: v.Misread}
 }
