@@ -15,7 +15,7 @@ type Decoder struct {
 // Decode works like the package-level function Decode. The value is valid until the next call.
 func (d *Decoder) Decode(payload []byte) (*Value, error) {
 	d.value, d.digits, d.lent = Value{Scores: d.scores[:0]}, d.digits[:0], false
-	if err := decodeTo(payload, &d.value, d); err != nil {
+	if err := decodeTo(payload, &d.value, reader{room: d}); err != nil {
 		return nil, err
 	}
 	d.texts, d.scores = d.value.Texts, d.value.Scores
@@ -39,7 +39,7 @@ func (r *reader) emptyList() [][]byte {
 
 // appendPack appends the elements of a listpack to texts.
 func (r *reader) appendPack(texts [][]byte, pack []byte) [][]byte {
-	u := unpack(pack)
+	u := r.unpack(pack)
 	if r.room != nil {
 		u.digits = r.room.digits
 	}
@@ -52,7 +52,7 @@ func (r *reader) appendPack(texts [][]byte, pack []byte) [][]byte {
 	if u.bad {
 		r.fail()
 	}
-	r.misread = r.misread || u.misread
+	r.short = r.short || u.short
 	return texts
 }
 

@@ -178,7 +178,7 @@ func (f *File) value(kind byte) {
 // payload completes a payload that consists of a type and a value.
 func (f *File) payload(b []byte) {
 	b = binary.LittleEndian.AppendUint16(b, f.version)
-	f.part.Payload = Widen(binary.LittleEndian.AppendUint64(b, 0))
+	f.part.Payload = binary.LittleEndian.AppendUint64(b, 0)
 }
 
 // sharedNames reads a hash whose field names come from a template. It puts the names into the

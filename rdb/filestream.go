@@ -117,7 +117,7 @@ func (x *largeStream) count(nodes []byte) (length uint64) {
 		length += r.entriesOfNode()
 		if x.first.IsZero() || n == 1 {
 			s := stream.New()
-			if !r.readNode(s, id, widenPack(node.text())) {
+			if !r.readNode(s, id, node.text()) {
 				r.fail()
 			}
 			if x.first.IsZero() {

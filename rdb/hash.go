@@ -130,13 +130,13 @@ func (r *reader) timedPack(v *Value, kind byte) {
 	if kind == typeHashPackTimed {
 		r.ms()
 	}
-	u := unpack(r.text())
+	u := r.unpack(r.text())
 	for !u.bad && len(u.b) > 0 {
 		v.Texts = append(v.Texts, u.text(), u.text())
 		v.DeadlinesMS = append(v.DeadlinesMS, u.number())
 	}
 	r.bad = r.bad || u.bad
-	r.misread = r.misread || u.misread
+	r.short = r.short || u.short
 }
 
 // soundHash reports whether each field occurs once, with a valid deadline.

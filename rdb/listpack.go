@@ -114,20 +114,17 @@ func unpack(b []byte) unpacker {
 	return unpacker{reader: reader{b: b[packHead:n]}}
 }
 
-// next returns the next element: a text, or nil and a number.
-func (u *unpacker) next() (text []byte, n int64) {
-	text, n, size := u.element()
-	if u.atShortLength(size) {
-		u.misread = true
-	}
-	u.take(uint64(backLength(size)))
-	return text, n
+// unpack begins a listpack in the value of r.
+func (r *reader) unpack(b []byte) unpacker {
+	u := unpack(b)
+	u.noShort = r.noShort
+	return u
 }
 
-// element reads an element of size bytes, without the length behind it.
-func (u *unpacker) element() (text []byte, n int64, size int) {
+// next returns the next element: a text, or nil and a number.
+func (u *unpacker) next() (text []byte, n int64) {
 	head := u.byte()
-	size = 1
+	size := 1
 	switch {
 	case head < 0x80:
 		n = int64(head)
@@ -155,7 +152,19 @@ func (u *unpacker) element() (text []byte, n int64, size int) {
 	default:
 		u.fail()
 	}
-	return text, n, size
+	back := backLength(size)
+	if back > 2 && u.atShortLength(size, back) {
+		u.short = true
+		back--
+	}
+	u.take(uint64(back))
+	return text, n
+}
+
+// atShortLength reports whether the length behind an element of size bytes lacks one of its usual
+// back bytes. Redis 8.8 to 8.10 and Valkey 9.1 begin it with 7f at the bounds, and others with 00.
+func (u *unpacker) atShortLength(size, back int) bool {
+	return !u.noShort && size == 1<<(7*(back-1))-1 && len(u.b) > 0 && u.b[0] == 0x7f
 }
 
 func (u *unpacker) number() int64 {

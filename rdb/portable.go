@@ -21,7 +21,7 @@ func Portable(payload []byte) (portable []byte, correction string) {
 	value, kind := payload[:end:end], payload[0]
 	switch {
 	case kind == typeHashNamesPack, kind == typeHashNames, version >= valkey && kind == typeHashValkey:
-		if v, err := Decode(payload); err == nil && !v.Misread {
+		if v, err := Decode(payload); err == nil {
 			return v.appendHash(), ""
 		}
 		return payload, ""

@@ -72,7 +72,8 @@ type reader struct {
 	bad  bool
 	room *Decoder // memory to use again; may be nil
 
-	misread bool // see Value.Misread
+	short   bool // see Value.ShortLengths
+	noShort bool // see DecodeWithoutShortLengths
 }
 
 func (r *reader) fail() {

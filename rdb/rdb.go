@@ -110,8 +110,8 @@ type Value struct {
 	Packed      bool        // the members of a set were in a listpack
 	Producers   bool        // the payload tells of idempotent producers
 	Counted     bool        // the payload says how many entries of a stream were added and read
-	// Misread says that the payload needed [Widen], so the element after a long text is wrong.
-	Misread bool
+	// ShortLengths says that a listpack had a short back length, which 0.8.0 does not know.
+	ShortLengths bool
 }
 
 // sums is the table of the polynomial ad93d23594c935a9 (Jones), reflected.
@@ -184,13 +184,23 @@ func streamRoom(s *stream.Stream, g *groups.Set) int {
 
 // Decode reads a payload. Whatever its bytes are, the value is one that could have come about by commands.
 func Decode(payload []byte) (v Value, err error) {
-	if err := decodeTo(payload, &v, nil); err != nil {
+	if err := decodeTo(payload, &v, reader{}); err != nil {
 		return Value{}, err
 	}
 	return v, nil
 }
 
-func decodeTo(payload []byte, v *Value, room *Decoder) error {
+// DecodeWithoutShortLengths reads a payload as 0.8.0 does, which misreads or refuses the element
+// after a short back length. It is for ops that must have the effect that they have there.
+func DecodeWithoutShortLengths(payload []byte) (v Value, err error) {
+	if err := decodeTo(payload, &v, reader{noShort: true}); err != nil {
+		return Value{}, err
+	}
+	return v, nil
+}
+
+// decodeTo reads a payload with the settings of r.
+func decodeTo(payload []byte, v *Value, r reader) error {
 	end := len(payload) - tailBytes
 	if end < 0 {
 		return ErrChecksum
@@ -200,7 +210,7 @@ func decodeTo(payload []byte, v *Value, room *Decoder) error {
 		return ErrChecksum
 	}
 	version := binary.LittleEndian.Uint16(payload[end:])
-	r := reader{b: payload[:end], room: room}
+	r.b = payload[:end]
 	kind := r.byte()
 	if kind == asValkeySet { // no payload has this number
 		return refusal(kind, version)
@@ -246,7 +256,7 @@ func decodeTo(payload []byte, v *Value, room *Decoder) error {
 		}
 		return ErrFormat
 	}
-	v.Misread = r.misread
+	v.ShortLengths = r.short
 	return nil
 }
 

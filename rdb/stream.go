@@ -123,7 +123,7 @@ func (r *reader) entries(kind byte) *stream.Stream {
 
 // readNode appends the entries of a node to s. Deleted ones are put there too and then deleted: they fill the node.
 func (r *reader) readNode(s *stream.Stream, master stream.ID, packed []byte) bool {
-	u := unpack(packed)
+	u := r.unpack(packed)
 	live, deleted := u.number(), u.number()
 	names := make([][]byte, 0, 8)
 	for n := u.number(); n > 0 && !u.bad; n-- {
@@ -172,7 +172,7 @@ func (r *reader) readNode(s *stream.Stream, master stream.ID, packed []byte) boo
 		}
 	}
 	drop()
-	r.misread = r.misread || u.misread
+	r.short = r.short || u.short
 	return !u.bad && live == 0 && deleted == 0
 }
 

@@ -58,12 +58,13 @@ func (r *reader) timedSet(kind byte, v *Value) {
 	switch kind {
 	case typeSetTimedPack:
 		r.ms()
-		u := unpack(r.text())
+		u := r.unpack(r.text())
 		for !u.bad && len(u.b) > 0 {
 			v.Texts = append(v.Texts, u.text())
 			v.DeadlinesMS = append(v.DeadlinesMS, u.number())
 		}
 		r.bad = r.bad || u.bad
+		r.short = r.short || u.short
 	case typeSetTimed:
 		soonest := r.ms()
 		for n := r.count(2); n > 0 && !r.bad; n-- {

@@ -179,6 +179,8 @@ func laterVersion(op *Op, present uint64) byte {
 		version = 5
 	case used&^r.sixth == 0:
 		version = 6
+	case used&^r.seventh == 0:
+		version = 7
 	}
 	if r.level != nil {
 		version = max(version, r.level(op))
@@ -187,7 +189,7 @@ func laterVersion(op *Op, present uint64) byte {
 }
 
 // newestVersion is the highest that an op can have.
-const newestVersion = 7
+const newestVersion = 8
 
 // Encodable reports whether op has only fields that the log has for its kind. A command may bring
 // others, which Apply resolves and removes.

@@ -192,11 +192,12 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 	if !ok {
 		v = m.restorePlan(op).value()
 	}
+	// An op from a log has succeeded, perhaps only with the reading of an earlier release.
+	if v.short && !op.Improved(RestoreShort, 8) || v.err != nil && op.Known == 0 {
+		v = m.restorePlan(op).read(rdb.DecodeWithoutShortLengths)
+	}
 	if v.err != nil {
 		return Refuse(w, notRestored(op.Key, v.err))
-	}
-	if v.misread && op.Known > 0 { // earlier releases have logged such payloads
-		return Refuse(w, notRestored(op.Key, rdb.ErrFormat))
 	}
 	if v.more != nil {
 		return m.join(op, old, v.more, w)

@@ -154,6 +154,7 @@ const (
 	RestoreJoin    Flags = 1 << 0 // adds the payload's elements to the key's value
 	RestoreTimed   Flags = 1 << 1 // the payload is a set whose members have deadlines
 	WholeStream    Flags = 1 << 2 // of Dump and Restore: a stream has the form of rdb.EncodeWhole
+	RestoreShort   Flags = 1 << 3 // see rdb.Value.ShortLengths; Apply sets it
 )
 
 // Options of commands about lists.

@@ -24,6 +24,7 @@ import (
 // - version 5: the same for Fields5 and Flags5, or it has the flag Corrected5
 // - version 6: the same for Fields6 and Flags6, or it has the flag Corrected6
 // - version 7: the same for Fields7 and Flags7, or it has the flag Corrected7
+// - version 8: it has a flag of Flags8
 //
 // Ops of kinds that came after the first release have at least version 2.
 type OpSpec struct {
@@ -43,9 +44,9 @@ type OpSpec struct {
 	Seed   func(op *Op, random int64)
 	Sequel Sequel // nil: the op is complete by itself
 
-	Fields, Fields2, Fields3, Fields4, Fields5, Fields6, Fields7 OpFields
-	Flags, Flags2, Flags3, Flags4, Flags5, Flags6, Flags7        []OpFlag
-	Since                                                        int // feature level that added the kind, if 3 or later
+	Fields, Fields2, Fields3, Fields4, Fields5, Fields6, Fields7  OpFields
+	Flags, Flags2, Flags3, Flags4, Flags5, Flags6, Flags7, Flags8 []OpFlag
+	Since                                                         int // feature level that added the kind, if 3 or later
 	// Level returns the feature level that an op's Args need, for kinds whose Args a later release
 	// may extend. If Level is nil, the fields and flags alone determine the level.
 	Level func(*Op) int
@@ -187,6 +188,7 @@ var firstKinds = map[Kind]OpSpec{
 		Flags:  []OpFlag{{RestoreReplace, "REPLACE"}},
 		Flags3: []OpFlag{{RestoreJoin, "JOIN"}, {RestoreTimed, "a set whose members have deadlines"}},
 		Flags4: []OpFlag{{WholeStream, "the payload is a stream of XIMPORT DUMP"}},
+		Flags8: []OpFlag{{RestoreShort, "the payload has short back lengths"}},
 		Long:   LongSpec{Ahead: restoreAhead, Pieces: &PieceSpec{manyRestored, nextStored, tookReply, answerReply}, Plan: planRestore},
 	},
 	Check: {
@@ -247,15 +249,16 @@ type opRule struct {
 	first uint64
 	// second is the mask of the flags and fields that an op of version 1 or 2 may have, in the same
 	// layout as first.
-	second uint64
-	third  uint64 // the same mask for the versions up to 3
-	fourth uint64 // the same mask for the versions up to 4
-	fifth  uint64 // the same mask for the versions up to 5
-	sixth  uint64 // the same mask for the versions up to 6
-	fits   func(*Op) bool
-	needs  func(*Op) int
-	level  func(*Op) int                            // nil: 1 or 2
-	apply  func(*Machine, *Op, *resp.Writer) Result // nil: there is no such kind
+	second  uint64
+	third   uint64 // the same mask for the versions up to 3
+	fourth  uint64 // the same mask for the versions up to 4
+	fifth   uint64 // the same mask for the versions up to 5
+	sixth   uint64 // the same mask for the versions up to 6
+	seventh uint64 // the same mask for the versions up to 7
+	fits    func(*Op) bool
+	needs   func(*Op) int
+	level   func(*Op) int                            // nil: 1 or 2
+	apply   func(*Machine, *Op, *resp.Writer) Result // nil: there is no such kind
 }
 
 // anyOp is a presence bit that every op has, even one without fields.
@@ -293,6 +296,11 @@ func (k *OpSpec) rule(number Kind) opRule {
 	fields7, flags7 := allowed(&k.Fields7, k.Flags7)
 	r.fields |= fields7
 	r.flags |= flags7
+	if k.Since < 8 {
+		r.seventh = uint64(r.flags|corrections)<<16 | uint64(r.fields|hasFlags) | anyOp
+	}
+	_, flags8 := allowed(&OpFields{}, k.Flags8)
+	r.flags |= flags8
 	return r
 }
 

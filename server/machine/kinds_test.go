@@ -252,6 +252,7 @@ var goldenCommands = []goldenCommand{
 	{"bundle k 10 1-1 DELAYED", "71070080a0abfef9626302016b01010114"},
 	{"rewrite k 10 1-1 2-1 3-1 DELAYED", "72070080a0abfef9626302016b0301010201030114"},
 	{"XDAMAGED DROP k 1 1-1", "73070080a0abfef962e220016b010101020104"},
+	{"RESTORE k 0 payload ABSTTL", "33080080a0abfef9621308016b01077061796c6f6164"},
 }
 
 type goldenCommand struct{ command, encoded string }
@@ -420,6 +421,7 @@ func kindsTable() string {
 			{5, k.Fields5, k.Flags5},
 			{6, k.Fields6, k.Flags6},
 			{7, k.Fields7, k.Flags7},
+			{8, OpFields{}, k.Flags8},
 		} {
 			later := ""
 			if part.version > since {

@@ -4,7 +4,7 @@ package machine
 const NewestLevel = 8
 
 // Level returns the feature level (docs/internals/format/cluster.md) that a program needs to
-// understand op. Up to 7, level n introduced op version n.
+// understand op. Up to 8, level n introduced op version n.
 // Level may be called before the op's deadline is made absolute.
 func (op *Op) Level() int {
 	flags := op.Flags

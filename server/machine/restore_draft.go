@@ -24,7 +24,7 @@ type restored struct {
 	more  *rdb.Value // elements to add to the existing key; if set, value is nil
 	err   error      // the error of rdb.Decode
 
-	misread bool // see rdb.Value.Misread
+	short bool // see rdb.Value.ShortLengths
 }
 
 // manyRestored reports whether the payload of a RESTORE is long. It returns false if the command is
@@ -54,8 +54,10 @@ func (p *restorePlan) Update(Collection, [][]byte) {}
 func (p *restorePlan) Compute(*atomic.Bool) Collection { return p.value() }
 
 // value reads the payload.
-func (p *restorePlan) value() *restored {
-	decode := rdb.Decode
+func (p *restorePlan) value() *restored { return p.read(rdb.Decode) }
+
+// read reads the payload with decode, unless it is a whole stream.
+func (p *restorePlan) read(decode func([]byte) (rdb.Value, error)) *restored {
 	if p.whole {
 		decode = rdb.DecodeWhole
 	}
@@ -64,9 +66,9 @@ func (p *restorePlan) value() *restored {
 		return &restored{err: err}
 	}
 	if p.joins {
-		return &restored{more: &v, misread: v.Misread}
+		return &restored{more: &v, short: v.ShortLengths}
 	}
 	o := &Object{kind: kindOfPayload(&v)}
 	valueTypes[o.kind].load(o, &v, &p.params)
-	return &restored{value: o, misread: v.Misread}
+	return &restored{value: o, short: v.ShortLengths}
 }

@@ -71,7 +71,7 @@ func loadSmall(o *Object, payload []byte, decoder *rdb.Decoder, params *Params) 
 	}
 	defer decoder.Release()
 	v, err := decoder.Decode(payload)
-	if err != nil || v.Misread {
+	if err != nil || v.ShortLengths {
 		return false
 	}
 	*o = Object{kind: kindOfPayload(v)}

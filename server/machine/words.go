@@ -104,6 +104,7 @@ func (w *Words) plain(op *Op, row *OpSpec) {
 	w.Flags(op, row.Flags5)
 	w.Flags(op, row.Flags6)
 	w.Flags(op, row.Flags7)
+	w.Flags(op, row.Flags8)
 }
 
 func wordsRename(op *Op, w *Words) {

@@ -40,12 +40,19 @@ func fillBounds(c *kit.Client) (reads [][]string) {
 }
 
 // TestTextsAtTheBoundsOfListpacks: Redis 8.8 writes them differently from earlier releases, and
-// every kind of import reads them.
+// they arrive on every way.
 func TestTextsAtTheBoundsOfListpacks(t *testing.T) {
 	kit.EachRedis(t, func(t *testing.T, path string) {
 		source := kit.StartSource(t, path)
 		reads := fillBounds(source.Client())
 		for name, move := range map[string]func(*testing.T, *kit.Client, *kit.Process){
+			"RESTORE": func(_ *testing.T, from *kit.Client, to *kit.Process) {
+				for _, read := range reads {
+					payload := from.Do("DUMP", read[1]).Text
+					to.Client().Want("+OK", "RESTORE", read[1], "0", string(payload), "REPLACE")
+				}
+				to.Restart()
+			},
 			"import": func(t *testing.T, _ *kit.Client, to *kit.Process) {
 				importing(t, 0, source, to)
 			},
@@ -78,22 +85,6 @@ func TestTextsAtTheBoundsOfListpacks(t *testing.T) {
 				}
 				importing(t, 0, source, to, "--verify")
 			})
-		}
-	})
-}
-
-// TestRestoreChangesNoTextAtTheBounds: RESTORE makes the same value, or refuses the payload.
-func TestRestoreChangesNoTextAtTheBounds(t *testing.T) {
-	kit.EachRedis(t, func(t *testing.T, path string) {
-		from, to := kit.StartSource(t, path).Client(), kit.StartTCP(t, kit.Binary).Client()
-		for _, read := range fillBounds(from) {
-			payload := from.Do("DUMP", read[1]).Text
-			reply := to.Do("RESTORE", read[1], "0", string(payload), "REPLACE")
-			if strings.HasSuffix(reply.String(), "is malformed") {
-				to.Want(":0", "EXISTS", read[1])
-			} else if to.Do(read...).String() != from.Do(read...).String() {
-				t.Errorf("%v differs after %s", read, reply)
-			}
 		}
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/streamd/streamd/cmd/streamd/internal/connect"
-	"github.com/streamd/streamd/rdb"
 	"github.com/streamd/streamd/resp"
 )
 
@@ -106,7 +105,7 @@ type image struct {
 
 // imageOf makes an image of the replies to DUMP, and to PEXPIRETIME or PTTL.
 func (p *Place) imageOf(v, deadline resp.Value) (i image) {
-	i.payload, i.refused = rdb.Widen(v.Text), cmp.Or(v.Err(), deadline.Err())
+	i.payload, i.refused = v.Text, cmp.Or(v.Err(), deadline.Err())
 	ms, _ := deadline.Int()
 	switch {
 	case i.refused != nil || v.IsNull() || ms == gone:
