@@ -35,6 +35,13 @@ func notRestored(key []byte, err error) resp.Error {
 	return errBadData + resp.Error(fmt.Sprintf(": the payload for '%s' is malformed", shownKey(key)))
 }
 
+// notYetRestored is the answer to a sound payload that some node cannot read. It is not Unusable,
+// so that an import or a switch without the key fails.
+func notYetRestored(key []byte) resp.Error {
+	return errBadData + resp.Error(fmt.Sprintf(
+		": the payload for '%s' needs feature level 8 on all nodes: upgrade them, and copy it again", shownKey(key)))
+}
+
 // Unusable reports whether an error reply of RESTORE says that the value is damaged or belongs to a
 // module.
 func Unusable(reply string) bool {
@@ -193,8 +200,12 @@ func (m *Machine) applyRestore(op *Op, w *resp.Writer) Result {
 		v = m.restorePlan(op).value()
 	}
 	// An op from a log has succeeded, perhaps only with the reading of an earlier release.
-	if v.short && !op.Improved(RestoreShort, 8) || v.err != nil && op.Known == 0 {
+	early := v.short && !op.Improved(RestoreShort, 8)
+	if early || v.err != nil && op.Known == 0 {
 		v = m.restorePlan(op).read(rdb.DecodeWithoutShortLengths)
+	}
+	if v.err != nil && early {
+		return Refuse(w, notYetRestored(op.Key))
 	}
 	if v.err != nil {
 		return Refuse(w, notRestored(op.Key, v.err))

@@ -38,3 +38,18 @@ func TestRestoreOfShortBackLength(t *testing.T) {
 		}
 	}
 }
+
+// TestShortBackLengthIsNoDamage: where 0.8.0 refuses the payload, its cluster names the real cause.
+func TestShortBackLengthIsNoDamage(t *testing.T) {
+	const head = "\x12\x01\x02\x80\x00\x00\x40\x08" + "\x08\x40\x00\x00\x01\x00" // a list of one listpack
+	long := "\xf0\xfa\x3f\x00\x00" + strings.Repeat("x", 16378) + "\x7f\xff"
+	op := on(Restore, "l", head+long+"\xff"+"\x0e\x00"+strings.Repeat("\x00", 8))
+	op.Known = 7
+	x := newWorld(t)
+	reply := strings.TrimPrefix(x.do(op), "-")
+	if !strings.HasPrefix(reply, string(errBadData)) || !strings.Contains(reply, "level 8") || Unusable(reply) {
+		t.Errorf("beside 0.8.0: %s", reply)
+	}
+	op.Known = 8
+	x.want(op, "+OK")
+}

@@ -260,7 +260,7 @@ func (c *Copier) takePart(db int, p *rdb.Part) error {
 	}
 	refusal, _ := errors.AsType[resp.Error](err)
 	if ofOneKey(err) {
-		c.left(Left{p.DB, bytes.Clone(p.Key), string(refusal), machine.Unusable(string(refusal))})
+		c.left(refusedPart(p, string(refusal)))
 		if err = c.large.Discard(); err == nil {
 			c.large = nil
 		}
@@ -269,6 +269,20 @@ func (c *Copier) takePart(db int, p *rdb.Part) error {
 		return fmt.Errorf("%w while copying the large value %s: run the import again", err, resp.Quote(p.Key))
 	}
 	return nil
+}
+
+// refusedPart describes the key of a part that the target has refused. A target of 0.8.0 takes
+// short back lengths for damage.
+func refusedPart(p *rdb.Part, reason string) Left {
+	left := Left{p.DB, bytes.Clone(p.Key), reason, machine.Unusable(reason)}
+	if !left.Unusable {
+		return left
+	}
+	if v, err := rdb.Decode(p.Payload); err == nil && v.ShortLengths {
+		left.Reason = "the target's release cannot read it: upgrade all its nodes, and copy it again"
+		left.Unusable = false
+	}
+	return left
 }
 
 // drainedConn returns the connection to the owner of a key, with no reply under way.
