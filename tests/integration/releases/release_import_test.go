@@ -21,14 +21,10 @@ func TestImportBesideOldReading(t *testing.T) {
 	old := kit.Must[string](t)(kit.ReleasePrograms["0.8.0"]())
 	source := kit.StartSource(t, redis)
 	from := source.Client()
-	single := kit.StartTCP(t, old)
-	from.Do("XADD", "s", "*", "f", "v")
-	if code, out := kit.RunStreamd(t, "import", source.Addr, "--to", single.Addr); code != 0 {
-		t.Fatal(out)
-	}
 	for range 2 { // so that it travels in parts
 		from.Do("XADD", "s", "*", "f", strings.Repeat("x", 2097146))
 	}
+	from.Do("XADD", "s", "*", "f", "v")
 	incomplete := func(args ...string) {
 		t.Helper()
 		code, out := kit.RunStreamd(t, append([]string{"import"}, args...)...)
@@ -36,8 +32,7 @@ func TestImportBesideOldReading(t *testing.T) {
 			t.Errorf("import %v: exit code %d\n%s", args, code, out)
 		}
 	}
-	incomplete(source.Addr, "--to", single.Addr)
-	single.Client().Want(":1", "XLEN", "s") // the earlier copy stays
+	incomplete(source.Addr, "--to", kit.StartTCP(t, old).Addr)
 
 	c := kit.StartNodes(t, old)
 	c.Whole()

@@ -157,9 +157,6 @@ func (c *Copier) Take(item *origin.Item) error {
 		c.left(Left{p.DB, bytes.Clone(p.Key), p.Skipped, rdb.OfModule(p.Skipped)})
 		return nil
 	}
-	if r := c.record; r != nil {
-		r.keep(keyHash(p.DB, db, p.Key)) // an earlier copy stays if this one is left out
-	}
 	if len(p.Payload) > maxWordBytes {
 		c.left(Left{p.DB, bytes.Clone(p.Key), fmt.Sprintf("its %d bytes exceed the limit for one argument",
 			len(p.Payload)), false})
