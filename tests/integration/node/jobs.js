@@ -79,6 +79,7 @@ async function bee() {
     await add((job) => queue.createJob({ job }).setId(`job-${job}`).retries(4).delayUntil(Date.now() + delay(job)).save());
     return queue.close();
   }
+  await queue.ready(); // without it, a worker whose first connection closes would hang
   queue.on("succeeded", (job) => acked(job.data.job));
   queue.checkStalledJobs(1000, (error) => error && problem(error));
   queue.process((job) => handle(job.data.job, job.options.retries === 4));
