@@ -33,14 +33,16 @@ func RunStreamd(t *testing.T, args ...string) (code int, printed string) {
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
+var refusedForNow = regexp.MustCompile("is down or behind|is under way|try again when it has")
+
 // Operate runs `streamd cluster LINE` at a node, and checks its exit code and a part of its output.
-// It repeats a split that is refused because a node is late.
+// It repeats a command that is refused because a node is late, or a leadership is on its way.
 func (p *Process) Operate(line string, code int, want string) {
 	p.T.Helper()
 	got, out := 0, ""
 	Until(p.T, "no node is behind", func() bool {
 		got, out = RunStreamd(p.T, append([]string{"cluster", "--addr", p.Addr}, strings.Fields(line)...)...)
-		return !strings.Contains(out, "is down or behind") && !strings.Contains(out, "is under way")
+		return !refusedForNow.MatchString(out)
 	})
 	p.T.Logf("$ streamd cluster %s\n%s", line, out)
 	if got != code || !strings.Contains(out, want) {
