@@ -232,42 +232,51 @@ func TestSlotsListLeadersAsReplicasForNodeRedis(t *testing.T) {
 	}
 }
 
-// c leads nothing, so it stays under both shards. With b failed too, this node may be cut off.
+// c leads nothing, so it stays under both shards.
 func TestSlotsListFollowers(t *testing.T) {
-	for _, health := range []facts.Health{facts.Online, facts.Failed} {
-		top := threeNodes()
-		top.Nodes[1].Health = health
-		top.Nodes[2].Health = health
-		top.Shards[0].Lost = health == facts.Failed
-		top.Shards[1].Lost = health == facts.Failed
-		top.Shards[1].Replicas[2].Loading = false
-		got := reply(newClusterAdmin(t, top), "a", "CLUSTER", "SLOTS")
-		if strings.Count(got, idA) != 1 || strings.Count(got, idB) != 2 || strings.Count(got, idC) != 3 {
-			t.Errorf("with peers that are %v: %s", health, got)
-		}
+	top := threeNodes()
+	top.Nodes[2].Health = facts.Online
+	top.Shards[1].Replicas[2].Loading = false
+	got := reply(newClusterAdmin(t, top), "a", "CLUSTER", "SLOTS")
+	if strings.Count(got, idA) != 1 || strings.Count(got, idB) != 2 || strings.Count(got, idC) != 3 {
+		t.Error(got)
 	}
 }
 
-// node-redis and redis-py would wait for the last dead node after the majority is back.
-func TestSlotsListNoFailedReplicaForClientsThatWait(t *testing.T) {
+// With b and c failed, this node may be cut off. A client without a name may be node-redis or
+// redis-py, which would wait for the last dead node after the majority is back.
+func TestSlotsListFailedReplicasForClientsThatForget(t *testing.T) {
 	top := threeNodes()
 	top.Nodes[1].Health = facts.Failed
 	top.Shards[0].Lost = true
 	top.Shards[1].Lost = true
-	for _, greeting := range []string{"CLIENT SETINFO LIB-NAME node-redis", "CLIENT SETINFO LIB-NAME redis-py", "READONLY"} {
+	for greeting, want := range map[string]int{
+		"CLIENT SETINFO LIB-NAME ioredis(bull)":     3,
+		"CLIENT SETNAME ioredis-cluster(refresher)": 3,
+		"CLIENT SETINFO LIB-NAME go-redis(,go1.27)": 3,
+		"CLIENT SETINFO LIB-NAME node-redis":        0,
+		"CLIENT SETINFO LIB-NAME redis-py":          0,
+		"CLIENT SETINFO LIB-NAME valkey-py":         0,
+		"CLIENT SETINFO LIB-NAME ioredis; READONLY": 0,
+		"CLIENT SETNAME shop":                       0,
+	} {
 		r := newClusterAdmin(t, top)
-		reply(r, "a", strings.Fields(greeting)...)
-		if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Contains(got, idC) {
+		for words := range strings.SplitSeq(greeting, ";") {
+			reply(r, "a", strings.Fields(words)...)
+		}
+		if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Count(got, idC) != want {
 			t.Errorf("after %s: %s", greeting, got)
 		}
 	}
 }
 
-// Half of the nodes have failed, but the shards work. node-redis would wait for a dead replica.
+// Half of the nodes have failed, but the shards work.
 func TestSlotsOmitFailedReplicasOfWorkingShards(t *testing.T) {
 	top := threeNodes()
 	top.Nodes = append(top.Nodes, session.ClusterNode{ID: idD, Contact: facts.Contact{Health: facts.Failed}})
-	if got := reply(newClusterAdmin(t, top), "a", "CLUSTER", "SLOTS"); strings.Contains(got, idC) {
+	r := newClusterAdmin(t, top)
+	reply(r, "a", "CLIENT", "SETINFO", "LIB-NAME", "ioredis")
+	if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Contains(got, idC) {
 		t.Error(got)
 	}
 }
