@@ -13,62 +13,103 @@ import (
 	"github.com/streamd/streamd/queue"
 )
 
-// addChanged adds the jobs a, b and c through middleware, and returns their keys as they were sent.
-func addChanged(ctx context.Context, changes ...func([]queue.Fields)) (keys string, err error) {
+// change is what one middleware does with a batch.
+type change func([]queue.Fields)
+
+func (c change) middleware(next queue.AddFunc) queue.AddFunc {
+	return func(ctx context.Context, a *queue.Addition) ([]string, error) {
+		messages := slices.Clone(a.Messages)
+		c(messages)
+		return next(ctx, &queue.Addition{Stream: a.Stream, Messages: messages})
+	}
+}
+
+// addedKeys adds the jobs a, b and c through middleware, and returns their keys as they were sent.
+func addedKeys(t *testing.T, middleware ...queue.AddMiddleware) (keys string) {
+	t.Helper()
 	fake := queue.NewFakeClient()
 	defer func() { _ = fake.Close() }()
-	q := queue.New(fake, "s").WithMiddleware(func(next queue.AddFunc) queue.AddFunc {
-		return func(ctx context.Context, a *queue.Addition) ([]string, error) {
-			messages := slices.Clone(a.Messages)
-			for _, change := range changes {
-				change(messages)
-			}
-			return next(ctx, &queue.Addition{Stream: a.Stream, Messages: messages})
-		}
-	})
-	_, err = queue.NewJob[string]("j").WithDebounce(itself, time.Hour).AddMany(ctx, q, []string{"a", "b", "c"})
+	job := queue.NewJob[string]("j").WithDebounce(itself, time.Hour)
+	if _, err := job.AddMany(t.Context(), queue.New(fake, "s").WithMiddleware(middleware...), []string{"a", "b", "c"}); err != nil {
+		t.Error(err)
+	}
 	for _, added := range fake.Added() {
 		keys += strings.TrimPrefix(added.Unique, "job:1:j:")
 	}
-	return keys, err
+	return keys
+}
+
+func reverse(messages []queue.Fields) { slices.Reverse(messages) }
+
+func clone(messages []queue.Fields) {
+	for i := range messages {
+		messages[i] = maps.Clone(messages[i])
+	}
+}
+
+func seal(messages []queue.Fields) {
+	for _, fields := range messages {
+		fields["data"] = "sealed " + fields["data"]
+	}
+}
+
+// inOne returns a middleware that makes all these changes.
+func inOne(changes ...change) change {
+	return func(messages []queue.Fields) {
+		for _, c := range changes {
+			c(messages)
+		}
+	}
+}
+
+// builtFrom copies each message from the one at another place, and gives it its own payload, sealed.
+func builtFrom(places ...int) change {
+	return func(messages []queue.Fields) {
+		before := slices.Clone(messages)
+		for i, from := range places {
+			messages[i] = maps.Clone(before[from])
+			messages[i]["data"] = "sealed " + before[i]["data"]
+		}
+	}
 }
 
 func TestKeysFollowTheirMessages(t *testing.T) {
-	type changes = []func([]queue.Fields)
-	reverse := slices.Reverse[[]queue.Fields]
-	clone := func(messages []queue.Fields) {
-		for i := range messages {
-			messages[i] = maps.Clone(messages[i])
-		}
-	}
-	seal := func(name string) func([]queue.Fields) {
-		return func(messages []queue.Fields) {
-			for _, fields := range messages {
-				fields[name] = "sealed"
-			}
-		}
-	}
-	fromFirst := func(messages []queue.Fields) {
-		for i := range messages {
-			messages[i] = queue.Fields{"job": messages[0]["job"], "data": "sealed"}
-		}
-	}
 	replaceFirst := func(messages []queue.Fields) { messages[0] = queue.Fields{"new": "yes"} }
 	for name, c := range map[string]struct {
-		changes changes
-		want    string
+		layers []change
+		want   string
 	}{
-		"changed in place":      {changes{seal("job"), seal("data"), reverse}, "cba"},
-		"copies with new data":  {changes{clone, seal("data"), reverse}, "cba"},
-		"copies with new names": {changes{clone, seal("job"), reverse}, "cba"},
-		"rebuilt in order":      {changes{clone, seal("job"), seal("data")}, "abc"},
-		"rebuilt from one":      {changes{fromFirst}, "abc"},
-		"rebuilt and moved":     {changes{reverse, replaceFirst}, ""},
+		"changed in place":        {[]change{inOne(seal, reverse)}, "cba"},
+		"copies":                  {[]change{inOne(clone, reverse)}, "cba"},
+		"sealed copies, reversed": {[]change{inOne(clone, seal), inOne(clone, reverse)}, "cba"},
+		"reversed, sealed copies": {[]change{reverse, inOne(clone, seal)}, "cba"},
+		"rebuilt in order":        {[]change{inOne(clone, seal)}, "abc"},
+		"rebuilt from one":        {[]change{builtFrom(0, 0, 0)}, "abc"},
+		"rebuilt from the last":   {[]change{builtFrom(0, 0, 1)}, "abc"},
+		"rebuilt from neighbours": {[]change{builtFrom(2, 0, 1)}, "abc"},
+		"one rebuilt and moved":   {[]change{inOne(reverse, replaceFirst)}, "cba"},
 	} {
-		got, err := addChanged(t.Context(), c.changes...)
-		if got != c.want || (err != nil) != (c.want == "") {
-			t.Errorf("%s: got %q and %v, want %q", name, got, err, c.want)
+		var middleware []queue.AddMiddleware
+		for _, layer := range c.layers {
+			middleware = append(middleware, layer.middleware)
 		}
+		if got := addedKeys(t, middleware...); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestKeysOfABatchThatIsPassedOnTwice(t *testing.T) {
+	twice := func(next queue.AddFunc) queue.AddFunc {
+		return func(ctx context.Context, a *queue.Addition) ([]string, error) {
+			if ids, err := next(ctx, &queue.Addition{Stream: "audit", Messages: a.Messages}); err != nil {
+				return ids, err
+			}
+			return next(ctx, a)
+		}
+	}
+	if got := addedKeys(t, twice, change(reverse).middleware, inOne(clone, seal).middleware); got != "cbacba" {
+		t.Error(got)
 	}
 }
 

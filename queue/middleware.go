@@ -78,24 +78,17 @@ func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o a
 	for i, fields := range messages {
 		a.Messages[i] = maps.Clone(fields)
 	}
-	var known origins
-	if o.own != nil {
-		known = markOrigins(a.Messages)
-	}
+	keys := newTrails(a.Messages, o.own, len(*q.addMiddleware))
 	none := make([]string, len(messages))
 	var reached atomic.Int64 // calls of the innermost function that may have added something
 	add := AddFunc(func(ctx context.Context, a *Addition) ([]string, error) {
 		if a == nil || len(a.Messages) != len(messages) || slices.ContainsFunc(a.Messages, Fields.isEmpty) {
 			return none, q.addError(errors.New("middleware must keep the number of messages, and a field in each"))
 		}
-		options, err := known.follow(a.Messages, o)
-		if err != nil {
-			return none, q.addError(err)
-		}
 		target := *q
 		target.stream = a.Stream
 		reached.Add(1)
-		ids, err := target.send(ctx, a.Messages, options)
+		ids, err := target.send(ctx, a.Messages, keys.options(o, a.Messages))
 		if !MayExist(err) && slices.Equal(ids, none) {
 			reached.Add(-1)
 		}
@@ -105,7 +98,7 @@ func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o a
 		if around == nil {
 			return none, q.addError(fmt.Errorf("the middleware at index %d is nil", i))
 		}
-		add = around(add)
+		add = around(keys.behind(i, add))
 		if add == nil {
 			return none, q.addError(fmt.Errorf("the middleware at index %d returned no function", i))
 		}

@@ -1,7 +1,7 @@
 import { Call, UnavailableError } from "./call";
 import { CANCEL_SCRIPT } from "./cancel";
 import { FakeClient } from "./fake";
-import { copyForMiddleware, type Keyed, KEYS, restoreKeys } from "./keyed";
+import { copyForMiddleware, type Keyed, KEYS, withOwnKeys } from "./keyed";
 import { code, isError, Link } from "./link";
 import type { Handler } from "./message";
 import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware";
@@ -10,6 +10,7 @@ import { addWords, checkNames, scheduleWords, settingsOf, timeoutOf } from "./op
 import { MAX_TOKENS, withTokens } from "./producers";
 import { type Client, serverOf, warnOfSelect } from "./server";
 import { type Status, statusOf, type TraceRow } from "./status";
+import { Trail } from "./trail";
 import { type Command, entryWords, type Fields, jsonFields, nonempty, type Word } from "./values";
 import { stopOnSignals, Worker } from "./worker";
 
@@ -145,14 +146,16 @@ export class Queue<T = unknown> {
   #adding<E>(messages: Keyed[], encode: (m: Keyed) => E, add: (entries: E[]) => Promise<string[]>): Promise<string[]> {
     const entries = messages.map(encode);
     if (!this.#middleware.length) return add(entries);
-    const marks = messages.map(() => Symbol());
-    const wrapped = aroundAdding(this.#middleware, async (addition) => {
+    const wrapped = aroundAdding(this.#middleware, async (addition, trail) => {
       if (addition.messages.length !== entries.length) {
         throw new TypeError("addMiddleware may change the fields of messages, but not their number");
       }
-      return add(restoreKeys(messages, marks, addition.messages).map(encode));
+      const keys = trail?.origins.map((origin) => messages[origin][KEYS]);
+      return add((keys ? withOwnKeys(addition.messages, keys) : addition.messages).map(encode));
     });
-    return wrapped({ stream: this.stream, messages: messages.map((m, i) => copyForMiddleware(m, marks[i])) });
+    const copies = messages.map(copyForMiddleware);
+    const trail = messages.some((message) => message[KEYS]) ? new Trail(copies) : undefined;
+    return wrapped({ stream: this.stream, messages: copies }, trail);
   }
 
   async #addBatches(call: Call, entries: Entry[]): Promise<string[]> {

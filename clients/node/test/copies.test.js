@@ -6,24 +6,35 @@ const { drain, scene, streamd } = require("./scene");
 const { FakeClient, Job, Queue, router } = streamd;
 const index = new Job("j").with({ debounce: { key: Number, wait: 3600e3 } });
 const keys = (fake) => fake.added().map(({ unique }) => unique.replace("job:1:j:", "")).join("");
-const seal = (m) => ({ ...m, job: "other", data: "sealed" });
+const seal = (m) => ({ ...m, job: "other", data: Buffer.from(`sealed ${m.data}`) });
 
-async function throughMiddleware(change) {
+async function throughMiddleware(...changes) {
   const fake = new FakeClient();
-  const layer = async (addition, next) => {
+  const addMiddleware = changes.map((change) => async (addition, next) => {
     addition.messages = await change(addition.messages);
     return next();
-  };
-  await index.addMany(new Queue(fake, "s", { addMiddleware: [layer] }), [1, 2, 2, 3]);
+  });
+  await index.addMany(new Queue(fake, "s", { addMiddleware }), [1, 2, 2, 3]);
   return keys(fake);
 }
 
 test("copies: middleware reorders or rebuilds a batch", async () => {
-  for (const change of [(m) => m, seal, (m) => structuredClone(m)]) {
+  for (const change of [(m) => Object.assign(m, seal(m)), (m) => ({ ...m, trace: "t" }), (m) => structuredClone(m)]) {
     equal(await throughMiddleware((all) => all.map(change).reverse()), "3221");
   }
   equal(await throughMiddleware((all) => all.map((m) => ({ body: JSON.stringify(m) }))), "1223");
-  await rejects(throughMiddleware((all) => [{ n: 1 }, ...all.slice(0, 3)]), /in its place/);
+  equal(await throughMiddleware((all) => [{ n: 1 }, ...all.slice(0, 3)]), "3122");
+});
+
+test("copies: one middleware rebuilds, and another reorders", async () => {
+  equal(await throughMiddleware((all) => all.map(seal), (all) => structuredClone(all).reverse()), "3221");
+  equal(await throughMiddleware((all) => all.reverse(), (all) => all.map(seal)), "3221");
+});
+
+test("copies: middleware copies neighbours", async () => {
+  for (const places of [[3, 0, 1, 2], [0, 0, 1, 2]]) {
+    equal(await throughMiddleware((all) => places.map((from) => seal(all[from]))), "1223");
+  }
 });
 
 test("copies: rebuilt data may equal that of another job", async () => {

@@ -6,6 +6,7 @@ import dataclasses
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 from unittest import mock
 
@@ -19,7 +20,8 @@ index = Job("j", int, debounce=(int, 3600))
 CHANGES: dict[str, Callable[[Any], Any]] = {
     "the same": lambda m: m,
     "deep copy": copy.deepcopy,
-    "new data": lambda m: {**m, "data": "sealed"},
+    "JSON": lambda m: json.loads(json.dumps(m)),
+    "new data in place": lambda m: m.update(data="sealed") or m,
     "new name": lambda m: {**m, "job": "other"},
 }
 
@@ -28,14 +30,18 @@ def keys(fake: FakeClient) -> str:
     return "".join(job.unique.removeprefix("job:1:j:") for job in fake.added())
 
 
-def through_middleware(change: Callable[[Any], Any]) -> str:
+def sealed_copies(messages: Any) -> list[dict[str, Any]]:
+    return [{**m, "data": m["data"].encode()} for m in messages]
+
+
+def through_middleware(*changes: Callable[[Any], Any]) -> str:
     @contextmanager
-    def middleware(addition: Addition) -> Iterator[None]:
-        addition.messages = tuple(change(addition.messages))
+    def middleware(change: Callable[[Any], Any], addition: Addition) -> Iterator[None]:
+        addition.messages = change(addition.messages)
         yield
 
     fake = FakeClient()
-    index.add_many(Queue(fake, "s", add_middleware=[middleware]), [1, 2, 3])
+    index.add_many(Queue(fake, "s", add_middleware=[partial(middleware, change) for change in changes]), [1, 2, 3])
     return keys(fake)
 
 
@@ -50,7 +56,22 @@ class Keys(Case):
     def test_middleware_rebuilds(self) -> None:
         self.assertEqual(through_middleware(lambda ms: json.loads(json.dumps(ms))), "123")
         self.assertEqual(through_middleware(lambda ms: [{**ms[0], "data": "sealed"} for _ in ms]), "123")
-        self.assertRaisesRegex(ValueError, "in its place", through_middleware, lambda ms: [{"n": 1}, *ms[:2]])
+        self.assertEqual(through_middleware(lambda ms: [{"n": 1}, *ms[:2]]), "312")
+        self.assertRaisesRegex(ValueError, "add or remove", through_middleware, lambda ms: ms[:2])
+
+    def test_one_middleware_rebuilds_and_another_reorders(self) -> None:
+        self.assertEqual(through_middleware(sealed_copies, lambda ms: copy.deepcopy(ms[::-1])), "321")
+        self.assertEqual(through_middleware(lambda ms: ms[::-1], sealed_copies), "321")
+
+    def test_middleware_copies_neighbours(self) -> None:
+        def built_from(*places: int) -> str:
+            return through_middleware(lambda ms: [{**ms[i], "data": "sealed"} for i in places])
+
+        self.assertEqual(built_from(2, 0, 1), "123")
+        self.assertEqual(built_from(0, 0, 1), "123")
+
+    def test_an_iterator_reaches_the_next_middleware_whole(self) -> None:
+        self.assertEqual(through_middleware(reversed, list), "321")
 
     def test_a_rebuilt_message_quotes_another(self) -> None:
         def chained(ms: Any) -> list[dict[str, str]]:

@@ -1,10 +1,9 @@
 """Lets a message of a batch carry the keys of its job, and finds them again after middleware."""
 
-from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from ._values import Fields
+from ._values import Fields, entry_words
 
 
 class Keyed(dict[str, Any]):
@@ -19,39 +18,48 @@ def keys_of(fields: Fields) -> Mapping[str, Any]:
     return fields.options if isinstance(fields, Keyed) else {}
 
 
-class _Text(str):
-    """str() of a subclass makes a new object, even of one character."""
+class Trail:
+    """Knows a batch with keys as a middleware has got it."""
 
+    def __init__(self, messages: Sequence[Fields], keys: Sequence[Mapping[str, Any]]) -> None:
+        self._keys = keys
+        self._messages = list(messages)  # the references keep the ids taken
+        self._payloads = list(map(_payload, messages))
 
-class Origins:
-    """Knows the messages of a batch by the identity of their parts, which a copy such as `{**fields}` shares."""
+    def follow(self, messages: Iterable[Fields]) -> "Trail":
+        """Returns the trail of the messages that the middleware has passed on.
 
-    def __init__(self, originals: Sequence[Fields], copies: Sequence[dict[str, Any]]) -> None:
-        """Gives each of the copies, which middleware gets, strings of its own."""
-        self._keys = list(map(keys_of, originals))
-        # By the name of the field, and the id. The reference keeps the id taken.
-        self._parts: dict[tuple[object, int], tuple[int, object]] = {}
-        if not any(self._keys):
-            return
-        for index, fields in enumerate(copies):
-            own = {name: str(_Text(value)) for name, value in fields.items() if type(value) is str}
-            fields.update(own)
-            self._parts.update({(name, id(part)): (index, part) for name, part in [(None, fields), *own.items()]})
+        A message keeps its keys. Copies get those of their payloads if these are unchanged, or else
+        the rest in their order.
+        """
+        if not isinstance(messages, Sequence) or len(messages) != len(self._keys):
+            return self  # an iterator belongs to the next middleware, which may also restore the number
+        places = {id(fields): place for place, fields in enumerate(self._messages)}
+        origins = [places.pop(id(fields), -1) for fields in messages]
+        copies = [place for place, origin in enumerate(origins) if origin < 0]
+        missing = sorted(set(range(len(origins))) - set(origins))
+        after = sorted((_payload(messages[place]), place) for place in copies)
+        before = sorted((self._payloads[place], place) for place in missing)
+        if [payload for payload, _ in after] == [payload for payload, _ in before]:
+            copies = [place for _, place in after]
+            missing = [place for _, place in before]
+        for place, origin in zip(copies, missing, strict=True):
+            origins[place] = origin
+        return Trail(messages, [self._keys[origin] for origin in origins])
 
     def restore(self, messages: Sequence[Fields]) -> Sequence[Fields]:
-        """Gives the messages that middleware has passed on their keys back."""
-        if not any(self._keys):
-            return messages
+        """Gives the messages that the last middleware has passed on their keys back."""
         if len(messages) != len(self._keys):
             raise ValueError("a middleware must not add or remove jobs that have keys")
-        marked = list(map(self._index_of, messages))
-        claims = Counter(marked)  # one message may be the template of others
-        indexes = [place if index < 0 or claims[index] > 1 else index for place, index in enumerate(marked)]
-        if len(set(indexes)) < len(indexes):
-            raise ValueError("a middleware must pass on each job with a key once, and a rebuilt one in its place")
-        return [Keyed(fields, self._keys[index]) for fields, index in zip(messages, indexes, strict=True)]
+        return list(map(Keyed, map(copy_of, messages), self.follow(messages)._keys))
 
-    def _index_of(self, fields: Fields) -> int:
-        named = [(None, fields), ("data", fields.get("data")), *fields.items()]
-        parts = ((name, id(part)) for name, part in named)
-        return next((self._parts[part][0] for part in parts if part in self._parts), -1)
+
+def _payload(fields: object) -> str:
+    data = fields.get("data") if isinstance(fields, Mapping) else None
+    return data if isinstance(data, str) else repr(data)
+
+
+def copy_of(fields: Fields) -> dict[str, Any]:
+    if not isinstance(fields, Mapping) or not fields:
+        entry_words(fields)  # raises the usual error
+    return dict(fields)

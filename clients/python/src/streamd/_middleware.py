@@ -1,15 +1,15 @@
 """Middleware is a context manager, so the same one serves threads and coroutines."""
 
 import inspect
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, TypeVar
 
-from ._keyed import Origins
+from ._keyed import Trail, copy_of, keys_of
 from ._message import Message
-from ._values import Fields, entry_words
+from ._values import Fields
 
 M = TypeVar("M")
 
@@ -61,27 +61,23 @@ def around_adding(
 ) -> list[str]:
     if not middleware:
         return send(messages)
-    pairs = [(fields, _copy(fields)) for fields in messages]  # a generator may reuse one dict
+    pairs = [(keys_of(fields), copy_of(fields)) for fields in messages]  # a generator may reuse one dict
     addition = Addition(stream, tuple(own for _, own in pairs))
-    origins = Origins([fields for fields, _ in pairs], addition.messages)
+    keys = [keys for keys, _ in pairs]
+    trail = Trail(addition.messages, keys) if any(keys) else None
     failure: BaseException = RuntimeError("a middleware has swallowed an exception, and nothing was added")
     with ExitStack() as stack:
         for function in middleware:
             stack.enter_context(_blocking(function(addition), function))
+            trail = trail.follow(addition.messages) if trail else None
         try:
-            ids = send(origins.restore(list(addition.messages)))
+            ids = send(trail.restore(list(addition.messages)) if trail else addition.messages)
         except BaseException as error:
             failure = error
             raise
         addition.ids = list(ids)
         return ids
     raise failure  # the caller has no ids, whatever a middleware has swallowed
-
-
-def _copy(fields: Fields) -> dict[str, Any]:
-    if not isinstance(fields, Mapping) or not fields:
-        entry_words(fields)  # raises the usual error
-    return dict(fields)
 
 
 def around(middleware: Sequence[Middleware], message: Message, call: Callable[[], object]) -> object:
