@@ -49,7 +49,14 @@ func TestImportBesideOldReading(t *testing.T) {
 	incomplete(source.Addr, "--to", leader.Addr)
 
 	leader.Client().Want("+OK", source.ReplicaOf()...)
-	kit.CaughtUp(t, from, leader.Client())
-	incomplete("--switch", source.Addr, "--to", leader.Addr)
+	leader.Eventually("needs feature level 8", "INFO", "replication")
+	if code, out := kit.RunStreamd(t, "import", "--switch", "--accept-skipped", source.Addr, "--to", leader.Addr); code == 0 {
+		t.Errorf("the cluster has taken over a part of the stream:\n%s", out)
+	}
 	from.Want("+OK", "SET", "still", "served")
+
+	held.StopCleanly()
+	held.StartWith(kit.PlainBinary)
+	kit.CaughtUp(t, from, leader.Client())
+	leader.Client().Want(":3", "XLEN", "s")
 }
