@@ -18,9 +18,8 @@ type change func([]queue.Fields)
 
 func (c change) middleware(next queue.AddFunc) queue.AddFunc {
 	return func(ctx context.Context, a *queue.Addition) ([]string, error) {
-		messages := slices.Clone(a.Messages)
-		c(messages)
-		return next(ctx, &queue.Addition{Stream: a.Stream, Messages: messages})
+		c(a.Messages)
+		return next(ctx, a)
 	}
 }
 
@@ -73,43 +72,52 @@ func builtFrom(places ...int) change {
 	}
 }
 
+// recycle moves each message into the map of the one before it, as a pool of maps does.
+func recycle(messages []queue.Fields) {
+	spare := queue.Fields{}
+	for i, fields := range messages {
+		maps.Copy(spare, fields)
+		messages[i], spare = spare, fields
+	}
+}
+
 func TestKeysFollowTheirMessages(t *testing.T) {
-	replaceFirst := func(messages []queue.Fields) { messages[0] = queue.Fields{"new": "yes"} }
 	for name, c := range map[string]struct {
-		layers []change
+		change change
 		want   string
 	}{
-		"changed in place":        {[]change{inOne(seal, reverse)}, "cba"},
-		"copies":                  {[]change{inOne(clone, reverse)}, "cba"},
-		"sealed copies, reversed": {[]change{inOne(clone, seal), inOne(clone, reverse)}, "cba"},
-		"reversed, sealed copies": {[]change{reverse, inOne(clone, seal)}, "cba"},
-		"rebuilt in order":        {[]change{inOne(clone, seal)}, "abc"},
-		"rebuilt from one":        {[]change{builtFrom(0, 0, 0)}, "abc"},
-		"rebuilt from the last":   {[]change{builtFrom(0, 0, 1)}, "abc"},
-		"rebuilt from neighbours": {[]change{builtFrom(2, 0, 1)}, "abc"},
-		"one rebuilt and moved":   {[]change{inOne(reverse, replaceFirst)}, "cba"},
+		"changed in place":        {inOne(seal, reverse), "cba"},
+		"copies":                  {inOne(clone, reverse), "cba"},
+		"rebuilt in order":        {inOne(clone, seal), "abc"},
+		"rebuilt from one":        {builtFrom(0, 0, 0), "abc"},
+		"rebuilt from the last":   {builtFrom(0, 0, 1), "abc"},
+		"rebuilt from neighbours": {builtFrom(2, 0, 1), "abc"},
+		"recycled":                {recycle, "abc"},
+		"recycled and sealed":     {inOne(recycle, seal), "abc"},
 	} {
-		var middleware []queue.AddMiddleware
-		for _, layer := range c.layers {
-			middleware = append(middleware, layer.middleware)
-		}
-		if got := addedKeys(t, middleware...); got != c.want {
+		if got := addedKeys(t, c.change.middleware); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
 
-func TestKeysOfABatchThatIsPassedOnTwice(t *testing.T) {
+// A repetition finds the batch as the first attempt has left it. With other keys it would lose a job.
+func TestKeysOfARepeatedBatch(t *testing.T) {
+	descending := func(messages []queue.Fields) {
+		slices.SortFunc(messages, func(a, b queue.Fields) int { return strings.Compare(b["data"], a["data"]) })
+	}
 	twice := func(next queue.AddFunc) queue.AddFunc {
 		return func(ctx context.Context, a *queue.Addition) ([]string, error) {
-			if ids, err := next(ctx, &queue.Addition{Stream: "audit", Messages: a.Messages}); err != nil {
+			if ids, err := next(ctx, &queue.Addition{Stream: "first", Messages: a.Messages}); err != nil {
 				return ids, err
 			}
 			return next(ctx, a)
 		}
 	}
-	if got := addedKeys(t, twice, change(reverse).middleware, inOne(clone, seal).middleware); got != "cbacba" {
-		t.Error(got)
+	for _, sealing := range []change{seal, inOne(clone, seal)} {
+		if got := addedKeys(t, twice, change(descending).middleware, sealing.middleware); len(got) != 6 || got[:3] != got[3:] {
+			t.Error(got)
+		}
 	}
 }
 

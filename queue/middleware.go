@@ -78,17 +78,24 @@ func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o a
 	for i, fields := range messages {
 		a.Messages[i] = maps.Clone(fields)
 	}
-	keys := newTrails(a.Messages, o.own, len(*q.addMiddleware))
+	var known *origins
+	if o.own != nil {
+		known = originsOf(a.Messages, *o.own)
+	}
 	none := make([]string, len(messages))
 	var reached atomic.Int64 // calls of the innermost function that may have added something
 	add := AddFunc(func(ctx context.Context, a *Addition) ([]string, error) {
 		if a == nil || len(a.Messages) != len(messages) || slices.ContainsFunc(a.Messages, Fields.isEmpty) {
 			return none, q.addError(errors.New("middleware must keep the number of messages, and a field in each"))
 		}
+		options := o
+		if known != nil {
+			options.own = new(known.follow(a.Messages))
+		}
 		target := *q
 		target.stream = a.Stream
 		reached.Add(1)
-		ids, err := target.send(ctx, a.Messages, keys.options(o, a.Messages))
+		ids, err := target.send(ctx, a.Messages, options)
 		if !MayExist(err) && slices.Equal(ids, none) {
 			reached.Add(-1)
 		}
@@ -98,7 +105,7 @@ func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o a
 		if around == nil {
 			return none, q.addError(fmt.Errorf("the middleware at index %d is nil", i))
 		}
-		add = around(keys.behind(i, add))
+		add = around(add)
 		if add == nil {
 			return none, q.addError(fmt.Errorf("the middleware at index %d returned no function", i))
 		}

@@ -2,7 +2,6 @@
 import { AsyncResource } from "node:async_hooks";
 import { types } from "node:util";
 import { attemptOf, type Message } from "./message";
-import type { Trail } from "./trail";
 import type { Fields } from "./values";
 
 /** Runs around a handler. It must call `next` or throw, and may catch or replace the error. */
@@ -16,8 +15,6 @@ export interface Addition {
 
 /** Runs around adding. It must call `next`, which gives the ids, or throw. It may replace the error. */
 export type AddMiddleware = (addition: Addition, next: () => Promise<string[]>) => unknown;
-
-type Add = (addition: Addition, trail?: Trail) => Promise<string[]>;
 
 type Layer<A, R> = (argument: A, next: () => Promise<R>) => unknown;
 
@@ -44,10 +41,8 @@ export function aroundHandler(layers: Middleware[], handler: (m: Message) => unk
 }
 
 /** Wraps the adding of messages. No middleware can hide an error, because the caller needs ids. */
-export function aroundAdding(layers: AddMiddleware[], add: Add): Add {
-  return layers.reduceRight<Add>((inner, layer) => (addition, trail) => {
-    return runLayer(layer, addition, () => inner(addition, trail?.follow(addition.messages)), false);
-  }, add);
+export function aroundAdding(layers: AddMiddleware[], add: (addition: Addition) => Promise<string[]>): typeof add {
+  return layers.reduceRight<typeof add>((inner, layer) => (addition) => runLayer(layer, addition, inner, false), add);
 }
 
 /** `Message.outcome` takes undefined for a success. */

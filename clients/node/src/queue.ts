@@ -1,7 +1,7 @@
 import { Call, UnavailableError } from "./call";
 import { CANCEL_SCRIPT } from "./cancel";
 import { FakeClient } from "./fake";
-import { copyForMiddleware, type Keyed, KEYS, withOwnKeys } from "./keyed";
+import { copyForMiddleware, type Keyed, KEYS, restoreKeys } from "./keyed";
 import { code, isError, Link } from "./link";
 import type { Handler } from "./message";
 import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware";
@@ -10,7 +10,6 @@ import { addWords, checkNames, scheduleWords, settingsOf, timeoutOf } from "./op
 import { MAX_TOKENS, withTokens } from "./producers";
 import { type Client, serverOf, warnOfSelect } from "./server";
 import { type Status, statusOf, type TraceRow } from "./status";
-import { Trail } from "./trail";
 import { type Command, entryWords, type Fields, jsonFields, nonempty, type Word } from "./values";
 import { stopOnSignals, Worker } from "./worker";
 
@@ -146,16 +145,14 @@ export class Queue<T = unknown> {
   #adding<E>(messages: Keyed[], encode: (m: Keyed) => E, add: (entries: E[]) => Promise<string[]>): Promise<string[]> {
     const entries = messages.map(encode);
     if (!this.#middleware.length) return add(entries);
-    const wrapped = aroundAdding(this.#middleware, async (addition, trail) => {
+    const copies = messages.map(copyForMiddleware);
+    const wrapped = aroundAdding(this.#middleware, async (addition) => {
       if (addition.messages.length !== entries.length) {
         throw new TypeError("addMiddleware may change the fields of messages, but not their number");
       }
-      const keys = trail?.origins.map((origin) => messages[origin][KEYS]);
-      return add((keys ? withOwnKeys(addition.messages, keys) : addition.messages).map(encode));
+      return add(restoreKeys(messages, copies, addition.messages).map(encode));
     });
-    const copies = messages.map(copyForMiddleware);
-    const trail = messages.some((message) => message[KEYS]) ? new Trail(copies) : undefined;
-    return wrapped({ stream: this.stream, messages: copies }, trail);
+    return wrapped({ stream: this.stream, messages: [...copies] });
   }
 
   async #addBatches(call: Call, entries: Entry[]): Promise<string[]> {

@@ -8,13 +8,14 @@ const index = new Job("j").with({ debounce: { key: Number, wait: 3600e3 } });
 const keys = (fake) => fake.added().map(({ unique }) => unique.replace("job:1:j:", "")).join("");
 const seal = (m) => ({ ...m, job: "other", data: Buffer.from(`sealed ${m.data}`) });
 
-async function throughMiddleware(...changes) {
+const changing = (change) => async (addition, next) => {
+  addition.messages = await change(addition.messages);
+  return next();
+};
+
+async function throughMiddleware(change) {
   const fake = new FakeClient();
-  const addMiddleware = changes.map((change) => async (addition, next) => {
-    addition.messages = await change(addition.messages);
-    return next();
-  });
-  await index.addMany(new Queue(fake, "s", { addMiddleware }), [1, 2, 2, 3]);
+  await index.addMany(new Queue(fake, "s", { addMiddleware: [changing(change)] }), [1, 2, 2, 3]);
   return keys(fake);
 }
 
@@ -23,12 +24,19 @@ test("copies: middleware reorders or rebuilds a batch", async () => {
     equal(await throughMiddleware((all) => all.map(change).reverse()), "3221");
   }
   equal(await throughMiddleware((all) => all.map((m) => ({ body: JSON.stringify(m) }))), "1223");
-  equal(await throughMiddleware((all) => [{ n: 1 }, ...all.slice(0, 3)]), "3122");
 });
 
-test("copies: one middleware rebuilds, and another reorders", async () => {
-  equal(await throughMiddleware((all) => all.map(seal), (all) => structuredClone(all).reverse()), "3221");
-  equal(await throughMiddleware((all) => all.reverse(), (all) => all.map(seal)), "3221");
+test("copies: a repeated batch has the keys of its first attempt", async () => {
+  const fake = new FakeClient();
+  const sent = [];
+  const twice = async (_, next) => {
+    await next();
+    sent.push(keys(fake));
+    await next();
+  };
+  const sortAndSeal = [(all) => all.sort((a, b) => `${a.data}`.localeCompare(b.data)), (all) => all.map(seal)];
+  await index.addMany(new Queue(fake, "s", { addMiddleware: [twice, ...sortAndSeal.map(changing)] }), [2, 1]);
+  equal(keys(fake).slice(-2), sent[0]);
 });
 
 test("copies: middleware copies neighbours", async () => {

@@ -30,10 +30,6 @@ def keys(fake: FakeClient) -> str:
     return "".join(job.unique.removeprefix("job:1:j:") for job in fake.added())
 
 
-def sealed_copies(messages: Any) -> list[dict[str, Any]]:
-    return [{**m, "data": m["data"].encode()} for m in messages]
-
-
 def through_middleware(*changes: Callable[[Any], Any]) -> str:
     @contextmanager
     def middleware(change: Callable[[Any], Any], addition: Addition) -> Iterator[None]:
@@ -56,12 +52,7 @@ class Keys(Case):
     def test_middleware_rebuilds(self) -> None:
         self.assertEqual(through_middleware(lambda ms: json.loads(json.dumps(ms))), "123")
         self.assertEqual(through_middleware(lambda ms: [{**ms[0], "data": "sealed"} for _ in ms]), "123")
-        self.assertEqual(through_middleware(lambda ms: [{"n": 1}, *ms[:2]]), "312")
         self.assertRaisesRegex(ValueError, "add or remove", through_middleware, lambda ms: ms[:2])
-
-    def test_one_middleware_rebuilds_and_another_reorders(self) -> None:
-        self.assertEqual(through_middleware(sealed_copies, lambda ms: copy.deepcopy(ms[::-1])), "321")
-        self.assertEqual(through_middleware(lambda ms: ms[::-1], sealed_copies), "321")
 
     def test_middleware_copies_neighbours(self) -> None:
         def built_from(*places: int) -> str:

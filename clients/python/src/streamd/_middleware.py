@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, TypeVar
 
-from ._keyed import Trail, copy_of, keys_of
+from ._keyed import Origins, copy_of, keys_of
 from ._message import Message
 from ._values import Fields
 
@@ -64,14 +64,13 @@ def around_adding(
     pairs = [(keys_of(fields), copy_of(fields)) for fields in messages]  # a generator may reuse one dict
     addition = Addition(stream, tuple(own for _, own in pairs))
     keys = [keys for keys, _ in pairs]
-    trail = Trail(addition.messages, keys) if any(keys) else None
+    origins = Origins(addition.messages, keys) if any(keys) else None
     failure: BaseException = RuntimeError("a middleware has swallowed an exception, and nothing was added")
     with ExitStack() as stack:
         for function in middleware:
             stack.enter_context(_blocking(function(addition), function))
-            trail = trail.follow(addition.messages) if trail else None
         try:
-            ids = send(trail.restore(list(addition.messages)) if trail else addition.messages)
+            ids = send(origins.restore(list(addition.messages)) if origins else addition.messages)
         except BaseException as error:
             failure = error
             raise
