@@ -18,6 +18,9 @@ import (
 // unchanged. File never buffers more than 4 MiB of a value, unless a single element is larger, or a
 // note of streamd.
 type File struct {
+	// WithoutShortLengths makes Next fail where 0.8.0 does, see DecodeWithoutShortLengths.
+	WithoutShortLengths bool
+
 	in        input
 	version   uint16
 	db        int

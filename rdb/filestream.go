@@ -111,7 +111,7 @@ func (x *largeStream) nodesPart() {
 
 // count counts the entries of nodes, and notes the first and the last id.
 func (x *largeStream) count(nodes []byte) (length uint64) {
-	r := reader{b: nodes}
+	r := reader{b: nodes, noShort: x.file.WithoutShortLengths}
 	for n := r.length(); n > 0 && !r.bad; n-- {
 		id, node := idOf(r.text()), r
 		length += r.entriesOfNode()

@@ -52,9 +52,6 @@ func (a *Applier) Key(p *rdb.Part, draft *machine.Draft, nowMS int64) {
 	}
 	if err := a.propose(nowMS); err != nil {
 		a.Left.key(p.DB, p.Key, err.Error(), machine.Unusable(err.Error()))
-		if (p.Joins || p.More) && machine.NeedsUpgrade(err.Error()) {
-			a.Left.torn = fmt.Errorf("the key %q of its snapshot %s", a.Left.shown(p.Key), machine.UpgradeAdvice)
-		}
 		return
 	}
 	if p.Rest != nil {

@@ -27,10 +27,6 @@ type Left struct {
 	Logger *slog.Logger
 	// ForLog returns a name as the log may show it.
 	ForLog func(string) string
-
-	// torn says that a large value lacks a part, which it will have after an upgrade. The snapshot
-	// then counts as failed, so that nobody takes over the other parts.
-	torn error
 }
 
 func (l *Left) key(db int, key []byte, reason string, unusable bool) {

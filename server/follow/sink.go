@@ -180,9 +180,6 @@ func (k *sink) Loaded(at origin.Position, libraries [][]byte) error {
 	if err := k.drain(); err != nil {
 		return err
 	}
-	if err := k.apply.Left.torn; err != nil {
-		return err
-	}
 	if err := k.loadLibraries(libraries); err != nil {
 		return err
 	}

@@ -187,6 +187,7 @@ func (l *sourceLink) prepareLink(link *origin.Link) (from origin.Position, encry
 	link.Timeout, link.Port, link.SpoolDir = st.SourceTimeout(), st.Port(), st.Dir()
 	link.SpoolRoom = spoolRoom(link.SpoolDir)
 	link.Synced = all.replicated || st.AppendOnly() && st.AppendFsync() == settings.FsyncAlways
+	link.BesideOldNodes = l.shard.Level < 8
 	if st.SourceTLS() {
 		options, own := st.TLS(), st.SourceCerts()
 		encrypt = func() (*tls.Config, error) { return certs.ToSource(options, own) }

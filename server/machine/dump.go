@@ -38,15 +38,8 @@ func notRestored(key []byte, err error) resp.Error {
 // notYetRestored is the answer to a sound payload that some node cannot read. It is not Unusable,
 // so that an import or a switch without the key fails.
 func notYetRestored(key []byte) resp.Error {
-	return errBadData + resp.Error(fmt.Sprintf(": the payload for '%s' %s, and copy it again", shownKey(key), UpgradeAdvice))
-}
-
-// UpgradeAdvice follows the name of a value that some node cannot read.
-const UpgradeAdvice = "needs feature level 8 on all nodes: upgrade them"
-
-// NeedsUpgrade reports whether an error reply of RESTORE says that some node cannot read the value.
-func NeedsUpgrade(reply string) bool {
-	return strings.HasSuffix(reply, UpgradeAdvice+", and copy it again")
+	return errBadData + resp.Error(fmt.Sprintf(
+		": the payload for '%s' needs feature level 8 on all nodes: upgrade them, and copy it again", shownKey(key)))
 }
 
 // Unusable reports whether an error reply of RESTORE says that the value is damaged or belongs to a

@@ -38,6 +38,9 @@ type Link struct {
 	// not, the link reads only as fast as the sink takes data. If SpoolRoom is nil, there is no
 	// limit.
 	SpoolRoom func(bytes int64) bool
+	// BesideOldNodes means that the sink shares its data with nodes of 0.8.0. A snapshot that they
+	// cannot read then fails, so that it replaces no complete copy, and nobody takes over its rest.
+	BesideOldNodes bool
 
 	progress progress
 }

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"io"
 	"os"
-
-	"github.com/streamd/streamd/rdb"
 )
 
 // keptFile is a temporary file that a snapshot is written to.
@@ -42,7 +40,7 @@ func (c *conversation) keep(data io.Reader) (*os.File, error) {
 	}
 	_ = os.Remove(file.Name()) // the open file lives on, and a crash leaves nothing behind
 	kept := &keptFile{File: file, room: c.link.SpoolRoom}
-	err = readThrough(io.TeeReader(data, kept))
+	err = c.link.readThrough(io.TeeReader(data, kept))
 	if err == nil {
 		_, err = file.Seek(0, io.SeekStart)
 	}
@@ -62,8 +60,8 @@ func (c *conversation) unkept(err error) error {
 }
 
 // readThrough parses a snapshot to its end, and discards any bytes after it.
-func readThrough(data io.Reader) error {
-	file, err := rdb.NewFile(data)
+func (l *Link) readThrough(data io.Reader) error {
+	file, err := l.open(data)
 	for err == nil {
 		_, err = file.Next()
 	}

@@ -27,7 +27,7 @@ func (c *conversation) snapshot(hasCopy bool) error {
 		defer func() { _ = file.Close() }()
 		data = counter{file, &c.link.progress.loaded}
 	}
-	file, err := rdb.NewFile(data)
+	file, err := c.link.open(data)
 	if err != nil {
 		return c.unreadable(err)
 	}
@@ -56,6 +56,14 @@ func (c *conversation) snapshot(hasCopy bool) error {
 	return c.sink.Loaded(c.at, file.Libraries())
 }
 
+func (l *Link) open(snapshot io.Reader) (*rdb.File, error) {
+	file, err := rdb.NewFile(snapshot)
+	if err == nil {
+		file.WithoutShortLengths = l.BesideOldNodes
+	}
+	return file, err
+}
+
 // unreadable converts an error of package rdb to the error that Follow returns.
 func (c *conversation) unreadable(err error) error {
 	if c.in.err != nil {
@@ -63,6 +71,9 @@ func (c *conversation) unreadable(err error) error {
 	}
 	if errors.As(err, new(rdb.UnknownError)) || errors.As(err, new(rdb.FormError)) {
 		return c.link.refused("its snapshot cannot be read: %v", err)
+	}
+	if c.link.BesideOldNodes {
+		return c.link.unavailable("its snapshot cannot be read: %v. Some streams need feature level 8: upgrade all nodes", err)
 	}
 	return c.link.unavailable("its snapshot cannot be read: %v", err)
 }

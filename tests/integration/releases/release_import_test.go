@@ -49,9 +49,9 @@ func TestImportBesideOldReading(t *testing.T) {
 	incomplete(source.Addr, "--to", leader.Addr)
 
 	leader.Client().Want("+OK", source.ReplicaOf()...)
-	leader.Eventually("needs feature level 8", "INFO", "replication")
-	if code, out := kit.RunStreamd(t, "import", "--switch", "--accept-skipped", source.Addr, "--to", leader.Addr); code == 0 {
-		t.Errorf("the cluster has taken over a part of the stream:\n%s", out)
+	leader.Eventually("need feature level 8", "INFO", "replication")
+	if code, out := kit.RunStreamd(t, "import", "--switch", source.Addr, "--to", leader.Addr, "--accept-skipped"); code != 1 {
+		t.Errorf("a switch to a part of the stream: exit code %d\n%s", code, out)
 	}
 	from.Want("+OK", "SET", "still", "served")
 
