@@ -72,12 +72,13 @@ func builtFrom(places ...int) change {
 	}
 }
 
-// recycle moves each message into the map of the one before it, as a pool of maps does.
+// recycle moves each message into the map of another, as a pool of maps can.
 func recycle(messages []queue.Fields) {
-	spare := queue.Fields{}
-	for i, fields := range messages {
-		maps.Copy(spare, fields)
-		messages[i], spare = spare, fields
+	contents := slices.Clone(messages)
+	clone(contents)
+	reverse(messages)
+	for i, fields := range contents {
+		maps.Copy(messages[i], fields)
 	}
 }
 
@@ -86,7 +87,7 @@ func TestKeysFollowTheirMessages(t *testing.T) {
 		change change
 		want   string
 	}{
-		"changed in place":        {inOne(seal, reverse), "cba"},
+		"reordered":               {reverse, "cba"},
 		"copies":                  {inOne(clone, reverse), "cba"},
 		"rebuilt in order":        {inOne(clone, seal), "abc"},
 		"rebuilt from one":        {builtFrom(0, 0, 0), "abc"},
@@ -111,6 +112,7 @@ func TestKeysOfARepeatedBatch(t *testing.T) {
 			if ids, err := next(ctx, &queue.Addition{Stream: "first", Messages: a.Messages}); err != nil {
 				return ids, err
 			}
+			clone(a.Messages)
 			return next(ctx, a)
 		}
 	}

@@ -51,7 +51,7 @@ func panicError(p any) error { return fmt.Errorf("panic: %v\n%s", p, debug.Stack
 // Addition is what one call adds to a stream.
 type Addition struct {
 	Stream   string
-	Messages []Fields // copies, which middleware may change and reorder; their number must stay
+	Messages []Fields // copies, which middleware may change or reorder; their number must stay
 }
 
 // AddFunc adds messages, and returns an id for each. After an error, the ids of the unconfirmed
@@ -74,14 +74,6 @@ func (q *Queue) WithMiddleware(middleware ...AddMiddleware) *Queue {
 
 // addThroughMiddleware is send inside the queue's middleware.
 func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o addOptions) ([]string, error) {
-	a := &Addition{Stream: q.stream, Messages: make([]Fields, len(messages))}
-	for i, fields := range messages {
-		a.Messages[i] = maps.Clone(fields)
-	}
-	var known *origins
-	if o.own != nil {
-		known = originsOf(a.Messages, *o.own)
-	}
 	none := make([]string, len(messages))
 	var reached atomic.Int64 // calls of the innermost function that may have added something
 	add := AddFunc(func(ctx context.Context, a *Addition) ([]string, error) {
@@ -89,8 +81,8 @@ func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o a
 			return none, q.addError(errors.New("middleware must keep the number of messages, and a field in each"))
 		}
 		options := o
-		if known != nil {
-			options.own = new(known.follow(a.Messages))
+		if o.own != nil {
+			options.own = new(followKeys(*o.own, messages, a.Messages))
 		}
 		target := *q
 		target.stream = a.Stream
@@ -109,6 +101,10 @@ func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o a
 		if add == nil {
 			return none, q.addError(fmt.Errorf("the middleware at index %d returned no function", i))
 		}
+	}
+	a := &Addition{Stream: q.stream, Messages: make([]Fields, len(messages))}
+	for i, fields := range messages {
+		a.Messages[i] = maps.Clone(fields)
 	}
 	ids, err := add(ctx, a)
 	if len(ids) != len(messages) {

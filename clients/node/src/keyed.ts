@@ -14,24 +14,15 @@ export function copyForMiddleware(message: Keyed): Keyed {
   return copy;
 }
 
-/** Returns the index that each mark had before, or nothing if a mark is new. */
-function indexesOf(before: readonly unknown[], after: readonly unknown[]): number[] | undefined {
-  const waiting = Map.groupBy([...before.keys()].reverse(), (index) => before[index]);
-  const indexes = after.map((mark) => waiting.get(mark)?.pop() ?? -1);
-  return indexes.includes(-1) ? undefined : indexes;
-}
-
 /**
- * Gives the messages that middleware has passed on their keys back; `copies` are those that it got.
- * Keys move only if the batch still has all its messages, or all its payloads. Anything less may be
- * a message that was built from another one.
+ * Gives the messages that middleware has passed on their keys back. A key follows its payload. If any
+ * payload is new, a message may be built from another one, and all keys stay in their places.
  */
-export function restoreKeys(originals: Keyed[], copies: Keyed[], passed: readonly Keyed[]): readonly Keyed[] {
+export function restoreKeys(originals: Keyed[], passed: readonly Keyed[]): readonly Keyed[] {
   if (!originals.some((message) => message[KEYS])) return passed;
   for (const message of passed) entryWords(message); // a copy would turn an array into fields
-  const before = originals.map(({ data }) => data);
-  const after = passed.map(({ data }) => data);
-  const changed = after.some((data, place) => data !== before[place]);
-  const indexes = changed ? (indexesOf(copies, passed) ?? indexesOf(before, after)) : undefined;
-  return passed.map((message, place) => ({ ...message, [KEYS]: originals[indexes?.[place] ?? place][KEYS] }));
+  const waiting = Map.groupBy(originals.toReversed(), ({ data }) => data);
+  const found = passed.map(({ data }) => waiting.get(data)?.pop());
+  const owners = found.every((original) => original !== undefined) ? found : originals;
+  return passed.map((message, place) => ({ ...message, [KEYS]: owners[place][KEYS] }));
 }

@@ -20,7 +20,7 @@ async function throughMiddleware(change) {
 }
 
 test("copies: middleware reorders or rebuilds a batch", async () => {
-  for (const change of [(m) => Object.assign(m, seal(m)), (m) => ({ ...m, trace: "t" }), (m) => structuredClone(m)]) {
+  for (const change of [(m) => m, (m) => ({ ...m, trace: "t" }), (m) => structuredClone(m)]) {
     equal(await throughMiddleware((all) => all.map(change).reverse()), "3221");
   }
   equal(await throughMiddleware((all) => all.map((m) => ({ body: JSON.stringify(m) }))), "1223");

@@ -21,7 +21,6 @@ CHANGES: dict[str, Callable[[Any], Any]] = {
     "the same": lambda m: m,
     "deep copy": copy.deepcopy,
     "JSON": lambda m: json.loads(json.dumps(m)),
-    "new data in place": lambda m: m.update(data="sealed") or m,
     "new name": lambda m: {**m, "job": "other"},
 }
 

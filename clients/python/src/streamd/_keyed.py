@@ -1,7 +1,8 @@
 """Lets a message of a batch carry the keys of its job, and finds them again after middleware."""
 
 from collections import defaultdict, deque
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from ._values import Fields, entry_words
@@ -19,42 +20,23 @@ def keys_of(fields: Fields) -> Mapping[str, Any]:
     return fields.options if isinstance(fields, Keyed) else {}
 
 
-class Origins:
-    """Knows a batch with keys as it was before middleware."""
+def restore_keys(originals: Sequence[Fields], passed: Iterable[Fields]) -> Iterable[Fields]:
+    """Gives the messages that middleware has passed on their keys back.
 
-    def __init__(self, messages: Sequence[Fields], keys: Sequence[Mapping[str, Any]]) -> None:
-        self._keys = keys
-        self._messages = messages  # the references keep the ids taken
-        self._payloads = list(map(_payload, messages))
-
-    def restore(self, messages: Sequence[Fields]) -> Sequence[Fields]:
-        """Gives the messages that middleware has passed on their keys back."""
-        if len(messages) != len(self._keys):
-            raise ValueError("a middleware must not add or remove jobs that have keys")
-        copies = list(map(copy_of, messages))
-        indexes = self._moves(messages) or range(len(messages))
-        return [Keyed(fields, self._keys[index]) for fields, index in zip(copies, indexes, strict=True)]
-
-    def _moves(self, messages: Sequence[Fields]) -> list[int] | None:
-        """Keys move only if the batch still has all its messages, or all its payloads.
-
-        Anything less may be a message that was built from another one.
-        """
-        payloads = list(map(_payload, messages))
-        if payloads == self._payloads:
-            return None
-        return _indexes(map(id, self._messages), map(id, messages)) or _indexes(self._payloads, payloads)
-
-
-def _indexes(before: Iterable[Hashable], after: Iterable[Hashable]) -> list[int] | None:
-    """Returns the index that each mark had before, or None if a mark is new."""
-    waiting: defaultdict[Hashable, deque[int]] = defaultdict(deque)
-    for index, mark in enumerate(before):
-        waiting[mark].append(index)
-    try:
-        return [waiting[mark].popleft() for mark in after]
-    except IndexError:
-        return None
+    A key follows its payload. If any payload is new, a message may be built from another one, and
+    all keys stay in their places.
+    """
+    if not any(map(keys_of, originals)):
+        return passed
+    messages = list(map(copy_of, passed))
+    if len(messages) != len(originals):
+        raise ValueError("a middleware must not add or remove jobs that have keys")
+    waiting: defaultdict[str | None, deque[Fields]] = defaultdict(deque)
+    for fields in originals:
+        waiting[_payload(fields)].append(fields)
+    with suppress(IndexError):
+        originals = [waiting[_payload(fields)].popleft() for fields in messages]
+    return [Keyed(fields, keys_of(original)) for fields, original in zip(messages, originals, strict=True)]
 
 
 def _payload(fields: Fields) -> str | None:

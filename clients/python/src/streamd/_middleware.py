@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, TypeVar
 
-from ._keyed import Origins, copy_of, keys_of
+from ._keyed import copy_of, restore_keys
 from ._message import Message
 from ._values import Fields
 
@@ -61,16 +61,14 @@ def around_adding(
 ) -> list[str]:
     if not middleware:
         return send(messages)
-    pairs = [(keys_of(fields), copy_of(fields)) for fields in messages]  # a generator may reuse one dict
+    pairs = [(fields, copy_of(fields)) for fields in messages]  # a generator may reuse one dict
     addition = Addition(stream, tuple(own for _, own in pairs))
-    keys = [keys for keys, _ in pairs]
-    origins = Origins(addition.messages, keys) if any(keys) else None
     failure: BaseException = RuntimeError("a middleware has swallowed an exception, and nothing was added")
     with ExitStack() as stack:
         for function in middleware:
             stack.enter_context(_blocking(function(addition), function))
         try:
-            ids = send(origins.restore(list(addition.messages)) if origins else addition.messages)
+            ids = send(restore_keys([fields for fields, _ in pairs], addition.messages))
         except BaseException as error:
             failure = error
             raise
