@@ -1,6 +1,6 @@
 """Lets a message of a batch carry the keys of its job, and finds them again after middleware."""
 
-from collections import defaultdict, deque
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
@@ -31,11 +31,11 @@ def restore_keys(originals: Sequence[Fields], passed: Iterable[Fields]) -> Itera
     messages = list(map(copy_of, passed))
     if len(messages) != len(originals):
         raise ValueError("a middleware must not add or remove jobs that have keys")
-    waiting: defaultdict[str | None, deque[Fields]] = defaultdict(deque)
-    for fields in originals:
+    waiting: defaultdict[str | None, list[Fields]] = defaultdict(list)
+    for fields in reversed(originals):
         waiting[_payload(fields)].append(fields)
     with suppress(IndexError):
-        originals = [waiting[_payload(fields)].popleft() for fields in messages]
+        originals = [waiting[_payload(fields)].pop() for fields in messages]
     return [Keyed(fields, keys_of(original)) for fields, original in zip(messages, originals, strict=True)]
 
 
