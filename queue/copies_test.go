@@ -102,29 +102,23 @@ func TestKeysFollowTheirMessages(t *testing.T) {
 	}
 }
 
-// With other keys than in its first attempt, a repeated batch would lose jobs.
+// A repetition finds the batch as the first attempt has left it. With other keys it would lose a job.
 func TestKeysOfARepeatedBatch(t *testing.T) {
-	for name, c := range map[string]struct {
-		first, second change
-		stream, want  string
-	}{
-		"reordered again":     {reverse, inOne(), "s", "cbaabc"},
-		"sealed at first":     {inOne(reverse, seal), reverse, "s", "abcabc"},
-		"sealed later":        {reverse, inOne(reverse, seal), "s", "cbacba"},
-		"a mirror is its own": {reverse, seal, "mirror", "cbaabc"},
-	} {
-		twice := func(next queue.AddFunc) queue.AddFunc {
-			return func(ctx context.Context, a *queue.Addition) ([]string, error) {
-				first := &queue.Addition{Stream: c.stream, Messages: slices.Clone(a.Messages)}
-				clone(first.Messages)
-				if ids, err := c.first.middleware(next)(ctx, first); err != nil {
-					return ids, err
-				}
-				return c.second.middleware(next)(ctx, a)
+	descending := func(messages []queue.Fields) {
+		slices.SortFunc(messages, func(a, b queue.Fields) int { return strings.Compare(b["data"], a["data"]) })
+	}
+	twice := func(next queue.AddFunc) queue.AddFunc {
+		return func(ctx context.Context, a *queue.Addition) ([]string, error) {
+			if ids, err := next(ctx, &queue.Addition{Stream: "first", Messages: a.Messages}); err != nil {
+				return ids, err
 			}
+			clone(a.Messages)
+			return next(ctx, a)
 		}
-		if got := addedKeys(t, twice); got != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
+	}
+	for _, sealing := range []change{seal, inOne(clone, seal)} {
+		if got := addedKeys(t, twice, change(descending).middleware, sealing.middleware); len(got) != 6 || got[:3] != got[3:] {
+			t.Error(got)
 		}
 	}
 }

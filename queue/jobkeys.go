@@ -86,3 +86,23 @@ func (j Job[T]) spell(key func(T) string, payload T) (string, error) {
 	}
 	return fmt.Sprintf("job:%d:%s:%s", len(j.name), j.name, text), nil
 }
+
+// followKeys returns the keys of a batch in the order in which middleware has passed it on. A field
+// for the keys would be signed or encrypted with the others, so a key follows its payload. If any
+// payload is new, a message may be built from another one, and all keys stay in their places.
+func followKeys(keys []messageKeys, originals, passed []Fields) []messageKeys {
+	waiting := map[string][]messageKeys{}
+	for i, fields := range originals {
+		waiting[fields[jsonField]] = append(waiting[fields[jsonField]], keys[i])
+	}
+	moved := make([]messageKeys, len(passed))
+	for i, fields := range passed {
+		same := waiting[fields[jsonField]]
+		if len(same) == 0 {
+			return keys
+		}
+		moved[i] = same[0]
+		waiting[fields[jsonField]] = same[1:]
+	}
+	return moved
+}

@@ -74,10 +74,6 @@ func (q *Queue) WithMiddleware(middleware ...AddMiddleware) *Queue {
 
 // addThroughMiddleware is send inside the queue's middleware.
 func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o addOptions) ([]string, error) {
-	var known *origins
-	if o.own != nil {
-		known = newOrigins(messages, *o.own)
-	}
 	none := make([]string, len(messages))
 	var reached atomic.Int64 // calls of the innermost function that may have added something
 	add := AddFunc(func(ctx context.Context, a *Addition) ([]string, error) {
@@ -85,8 +81,8 @@ func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o a
 			return none, q.addError(errors.New("middleware must keep the number of messages, and a field in each"))
 		}
 		options := o
-		if known != nil {
-			options.own = new(known.keysOf(a))
+		if o.own != nil {
+			options.own = new(followKeys(*o.own, messages, a.Messages))
 		}
 		target := *q
 		target.stream = a.Stream

@@ -1,5 +1,6 @@
 // Lets a message of a batch carry the keys of its job. A field for them would be signed or encrypted
 // with the others.
+import { hash } from "node:crypto";
 import type { AddOptions } from "./options";
 import { entryWords, type Fields } from "./values";
 
@@ -14,40 +15,30 @@ export function copyForMiddleware(message: Keyed): Keyed {
   return copy;
 }
 
-/** Returns the places of messages in the order of their payloads. A Map would be slow: V8 hashes no long string. */
-function byPayload(messages: readonly Fields[]): number[] {
-  const payloads = messages.map(({ data }) => (typeof data === "string" ? data : ""));
-  return [...payloads.keys()].sort((a, b) => Number(payloads[a] > payloads[b]) - Number(payloads[a] < payloads[b]));
+/** V8 hashes a longer string only by its length, so a Map of many would take quadratic time. */
+const LONGEST_HASHED = 16383;
+
+function payloadKey({ data }: Fields): unknown {
+  return typeof data === "string" && data.length > LONGEST_HASHED ? hash("sha256", data) : data;
 }
 
-/** Lets the keys of a batch follow their payloads through middleware, which may pass it on several times. */
-export class Origins {
-  readonly #originals: readonly Keyed[];
-  /** For each place, the original whose keys it has got last. */
-  #owners: readonly Keyed[];
-  /**
-   * Set once a payload was new. A message may then be built from another one, so the keys stay in
-   * their places. Other keys in a later attempt would lose jobs.
-   */
-  #fixed = false;
+/** Returns the original with the payload of each message, or nothing if any payload is new. */
+function byPayload(originals: Keyed[], passed: readonly Keyed[]): Keyed[] | undefined {
+  const moved = passed.find(({ data }, place) => data !== originals[place].data);
+  if (!moved) return originals;
+  if (!originals.some(({ data }) => data === moved.data)) return undefined; // spares the digests
+  const waiting = Map.groupBy(originals.toReversed(), payloadKey);
+  const found = passed.map((message) => waiting.get(payloadKey(message))?.pop());
+  return found.every((original) => original !== undefined) ? found : undefined;
+}
 
-  constructor(originals: readonly Keyed[]) {
-    this.#originals = originals;
-    this.#owners = originals;
-  }
-
-  /** Gives the messages that middleware has passed on their keys back. */
-  restore(passed: readonly Fields[]): readonly Keyed[] {
-    if (!this.#originals.some((message) => message[KEYS])) return passed;
-    for (const message of passed) entryWords(message); // a copy would turn an array into fields
-    const keeps = (owners: readonly Keyed[]) => passed.every(({ data }, place) => data === owners[place].data);
-    if (!this.#fixed && !keeps(this.#owners)) {
-      const before = byPayload(this.#originals);
-      const owners = [...this.#originals];
-      for (const [rank, place] of byPayload(passed).entries()) owners[place] = this.#originals[before[rank]];
-      if (keeps(owners)) this.#owners = owners;
-      else this.#fixed = true;
-    }
-    return passed.map((message, place) => ({ ...message, [KEYS]: this.#owners[place][KEYS] }));
-  }
+/**
+ * Gives the messages that middleware has passed on their keys back. A key follows its payload. If any
+ * payload is new, a message may be built from another one, and all keys stay in their places.
+ */
+export function restoreKeys(originals: Keyed[], passed: readonly Keyed[]): readonly Keyed[] {
+  if (!originals.some((message) => message[KEYS])) return passed;
+  for (const message of passed) entryWords(message); // a copy would turn an array into fields
+  const owners = byPayload(originals, passed) ?? originals;
+  return passed.map((message, place) => ({ ...message, [KEYS]: owners[place][KEYS] }));
 }

@@ -1,7 +1,7 @@
 import { Call, UnavailableError } from "./call";
 import { CANCEL_SCRIPT } from "./cancel";
 import { FakeClient } from "./fake";
-import { copyForMiddleware, type Keyed, KEYS, Origins } from "./keyed";
+import { copyForMiddleware, type Keyed, KEYS, restoreKeys } from "./keyed";
 import { code, isError, Link } from "./link";
 import type { Handler } from "./message";
 import { type AddMiddleware, aroundAdding, checkMiddleware } from "./middleware";
@@ -145,12 +145,11 @@ export class Queue<T = unknown> {
   #adding<E>(messages: Keyed[], encode: (m: Keyed) => E, add: (entries: E[]) => Promise<string[]>): Promise<string[]> {
     const entries = messages.map(encode);
     if (!this.#middleware.length) return add(entries);
-    const origins = new Origins(messages);
     const wrapped = aroundAdding(this.#middleware, async (addition) => {
       if (addition.messages.length !== entries.length) {
         throw new TypeError("addMiddleware may change the fields of messages, but not their number");
       }
-      return add(origins.restore(addition.messages).map(encode));
+      return add(restoreKeys(messages, addition.messages).map(encode));
     });
     return wrapped({ stream: this.stream, messages: messages.map(copyForMiddleware) });
   }

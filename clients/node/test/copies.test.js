@@ -26,17 +26,25 @@ test("copies: middleware reorders or rebuilds a batch", async () => {
   equal(await throughMiddleware((all) => all.map((m) => ({ body: JSON.stringify(m) }))), "1223");
 });
 
-test("copies: a repeated batch keeps its keys if its data changes in only one attempt", async () => {
-  const same = (m) => m;
-  for (const [first, second, want] of [[same, seal, "2121"], [seal, same, "1212"]]) {
-    const fake = new FakeClient();
-    const twice = async (addition, next) => {
-      const reversed = addition.messages.toReversed();
-      for (const change of [first, second]) await changing(() => reversed.map(change))(addition, next);
-    };
-    await index.addMany(new Queue(fake, "s", { addMiddleware: [twice] }), [1, 2]);
-    equal(keys(fake), want);
-  }
+test("copies: a repeated batch has the keys of its first attempt", async () => {
+  const fake = new FakeClient();
+  const sent = [];
+  const twice = async (_, next) => {
+    await next();
+    sent.push(keys(fake));
+    await next();
+  };
+  const sortAndSeal = [(all) => all.sort((a, b) => `${a.data}`.localeCompare(b.data)), (all) => all.map(seal)];
+  await index.addMany(new Queue(fake, "s", { addMiddleware: [twice, ...sortAndSeal.map(changing)] }), [2, 1]);
+  equal(keys(fake).slice(-2), sent[0]);
+});
+
+test("copies: middleware reorders long payloads", async () => {
+  const fake = new FakeClient();
+  const mail = new Job("j").with({ unique: ({ id }) => id });
+  const queue = new Queue(fake, "s", { addMiddleware: [changing((all) => all.toReversed())] });
+  await mail.addMany(queue, [1, 2, 3].map((id) => ({ html: "ł".repeat(20000), id })));
+  equal(keys(fake), "321");
 });
 
 test("copies: middleware copies neighbours", async () => {
