@@ -23,12 +23,13 @@ func (c change) middleware(next queue.AddFunc) queue.AddFunc {
 	}
 }
 
+var debounced = queue.NewJob[string]("j").WithDebounce(itself, time.Hour)
+
 // addedKeys adds the jobs a, b and c through middleware, and returns their keys as they were sent.
-func addedKeys(t *testing.T, middleware ...queue.AddMiddleware) (keys string) {
+func addedKeys(t *testing.T, job queue.Job[string], middleware ...queue.AddMiddleware) (keys string) {
 	t.Helper()
 	fake := queue.NewFakeClient()
 	defer func() { _ = fake.Close() }()
-	job := queue.NewJob[string]("j").WithDebounce(itself, time.Hour)
 	if _, err := job.AddMany(t.Context(), queue.New(fake, "s").WithMiddleware(middleware...), []string{"a", "b", "c"}); err != nil {
 		t.Error(err)
 	}
@@ -82,13 +83,33 @@ func recycle(messages []queue.Fields) {
 	}
 }
 
+// swapPayloads translates each payload into one that another job of the batch has.
+func swapPayloads(messages []queue.Fields) {
+	messages[0]["data"], messages[2]["data"] = messages[2]["data"], messages[0]["data"]
+}
+
+// A batch that 0.8.0 or other middleware has added in part must get the same keys again.
+func TestKeysThatRefuseStayInTheirPlaces(t *testing.T) {
+	for _, job := range []queue.Job[string]{
+		queue.NewJob[string]("j").WithUnique(itself),
+		debounced.WithIdempotencyKey(itself),
+	} {
+		if got := addedKeys(t, job, change(reverse).middleware); got != "abc" {
+			t.Error(got)
+		}
+	}
+}
+
 func TestKeysFollowTheirMessages(t *testing.T) {
 	for name, c := range map[string]struct {
 		change change
 		want   string
 	}{
 		"reordered":               {reverse, "cba"},
-		"copies":                  {inOne(clone, reverse), "cba"},
+		"copies":                  {clone, "abc"},
+		"payloads swapped":        {swapPayloads, "abc"},
+		"swapped in copies":       {inOne(clone, swapPayloads), "abc"},
+		"one message twice":       {func(messages []queue.Fields) { messages[1] = messages[0] }, "abc"},
 		"rebuilt in order":        {inOne(clone, seal), "abc"},
 		"rebuilt from one":        {builtFrom(0, 0, 0), "abc"},
 		"rebuilt from the last":   {builtFrom(0, 0, 1), "abc"},
@@ -96,7 +117,7 @@ func TestKeysFollowTheirMessages(t *testing.T) {
 		"recycled":                {recycle, "abc"},
 		"recycled and sealed":     {inOne(recycle, seal), "abc"},
 	} {
-		if got := addedKeys(t, c.change.middleware); got != c.want {
+		if got := addedKeys(t, debounced, c.change.middleware); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
@@ -117,7 +138,7 @@ func TestKeysOfARepeatedBatch(t *testing.T) {
 		}
 	}
 	for _, sealing := range []change{seal, inOne(clone, seal)} {
-		if got := addedKeys(t, twice, change(descending).middleware, sealing.middleware); len(got) != 6 || got[:3] != got[3:] {
+		if got := addedKeys(t, debounced, twice, change(descending).middleware, sealing.middleware); len(got) != 6 || got[:3] != got[3:] {
 			t.Error(got)
 		}
 	}

@@ -3,6 +3,8 @@ package queue
 import (
 	"cmp"
 	"fmt"
+	"reflect"
+	"slices"
 	"time"
 )
 
@@ -87,22 +89,28 @@ func (j Job[T]) spell(key func(T) string, payload T) (string, error) {
 	return fmt.Sprintf("job:%d:%s:%s", len(j.name), j.name, text), nil
 }
 
-// followKeys returns the keys of a batch in the order in which middleware has passed it on. A field
-// for the keys would be signed or encrypted with the others, so a key follows its payload. If any
-// payload is new, a message may be built from another one, and all keys stay in their places.
-func followKeys(keys []messageKeys, originals, passed []Fields) []messageKeys {
-	waiting := map[string][]messageKeys{}
-	for i, fields := range originals {
-		waiting[fields[jsonField]] = append(waiting[fields[jsonField]], keys[i])
+// followKeys returns the keys of a batch of debounced jobs in the order in which middleware has
+// passed it on. They move only if those are the very maps that it was handed, with their payloads.
+//
+// Other keys stay in their places, because they refuse a message: if a repetition of the batch gave
+// them to other messages, it would lose jobs.
+func followKeys(keys []messageKeys, originals, handed, passed []Fields) []messageKeys {
+	if slices.ContainsFunc(keys, func(k messageKeys) bool { return k.idempotency != "" }) {
+		return keys
+	}
+	places := make(map[uintptr]int, len(handed))
+	for i, fields := range handed {
+		places[reflect.ValueOf(fields).Pointer()] = i
 	}
 	moved := make([]messageKeys, len(passed))
 	for i, fields := range passed {
-		same := waiting[fields[jsonField]]
-		if len(same) == 0 {
+		address := reflect.ValueOf(fields).Pointer()
+		from, ok := places[address]
+		if !ok || fields[jsonField] != originals[from][jsonField] {
 			return keys
 		}
-		moved[i] = same[0]
-		waiting[fields[jsonField]] = same[1:]
+		delete(places, address)
+		moved[i] = keys[from]
 	}
 	return moved
 }

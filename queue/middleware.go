@@ -51,7 +51,7 @@ func panicError(p any) error { return fmt.Errorf("panic: %v\n%s", p, debug.Stack
 // Addition is what one call adds to a stream.
 type Addition struct {
 	Stream   string
-	Messages []Fields // copies, which middleware may change or reorder; their number must stay
+	Messages []Fields // copies, whose fields middleware may change; their number must stay
 }
 
 // AddFunc adds messages, and returns an id for each. After an error, the ids of the unconfirmed
@@ -75,14 +75,18 @@ func (q *Queue) WithMiddleware(middleware ...AddMiddleware) *Queue {
 // addThroughMiddleware is send inside the queue's middleware.
 func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o addOptions) ([]string, error) {
 	none := make([]string, len(messages))
+	handed := make([]Fields, len(messages))
+	for i, fields := range messages {
+		handed[i] = maps.Clone(fields)
+	}
 	var reached atomic.Int64 // calls of the innermost function that may have added something
 	add := AddFunc(func(ctx context.Context, a *Addition) ([]string, error) {
 		if a == nil || len(a.Messages) != len(messages) || slices.ContainsFunc(a.Messages, Fields.isEmpty) {
 			return none, q.addError(errors.New("middleware must keep the number of messages, and a field in each"))
 		}
 		options := o
-		if o.own != nil {
-			options.own = new(followKeys(*o.own, messages, a.Messages))
+		if o.own != nil && o.quiet > 0 {
+			options.own = new(followKeys(*o.own, messages, handed, a.Messages))
 		}
 		target := *q
 		target.stream = a.Stream
@@ -102,11 +106,7 @@ func (q *Queue) addThroughMiddleware(ctx context.Context, messages []Fields, o a
 			return none, q.addError(fmt.Errorf("the middleware at index %d returned no function", i))
 		}
 	}
-	a := &Addition{Stream: q.stream, Messages: make([]Fields, len(messages))}
-	for i, fields := range messages {
-		a.Messages[i] = maps.Clone(fields)
-	}
-	ids, err := add(ctx, a)
+	ids, err := add(ctx, &Addition{Stream: q.stream, Messages: slices.Clone(handed)})
 	if len(ids) != len(messages) {
 		err = cmp.Or(err, q.addError(fmt.Errorf("middleware returned %d ids instead of %d", len(ids), len(messages))))
 		ids = none

@@ -1,6 +1,5 @@
 // Lets a message of a batch carry the keys of its job. A field for them would be signed or encrypted
 // with the others.
-import { hash } from "node:crypto";
 import type { AddOptions } from "./options";
 import { entryWords, type Fields } from "./values";
 
@@ -15,30 +14,28 @@ export function copyForMiddleware(message: Keyed): Keyed {
   return copy;
 }
 
-/** V8 hashes a longer string only by its length, so a Map of many would take quadratic time. */
-const LONGEST_HASHED = 16383;
-
-function payloadKey({ data }: Fields): unknown {
-  return typeof data === "string" && data.length > LONGEST_HASHED ? hash("sha256", data) : data;
-}
-
-/** Returns the original with the payload of each message, or nothing if any payload is new. */
-function byPayload(originals: Keyed[], passed: readonly Keyed[]): Keyed[] | undefined {
-  const moved = passed.find(({ data }, place) => data !== originals[place].data);
-  if (!moved) return originals;
-  if (!originals.some(({ data }) => data === moved.data)) return undefined; // spares the digests
-  const waiting = Map.groupBy(originals.toReversed(), payloadKey);
-  const found = passed.map((message) => waiting.get(payloadKey(message))?.pop());
-  return found.every((original) => original !== undefined) ? found : undefined;
+/** Returns the original of each message, if these are the very copies, with their payloads. */
+function originalsOf(originals: Keyed[], handed: Keyed[], passed: readonly Keyed[]): Keyed[] | undefined {
+  const sources = new Map(handed.map((copy, place) => [copy, originals[place]]));
+  const found: Keyed[] = [];
+  for (const message of passed) {
+    const original = sources.get(message);
+    if (!original || original.data !== message.data) return undefined;
+    sources.delete(message);
+    found.push(original);
+  }
+  return found;
 }
 
 /**
- * Gives the messages that middleware has passed on their keys back. A key follows its payload. If any
- * payload is new, a message may be built from another one, and all keys stay in their places.
+ * Gives the messages that middleware has passed on their keys back. Only a key for debouncing follows
+ * a message that was moved. Others stay in their places, because they refuse a message: if a
+ * repetition of the batch gave them to other messages, it would lose jobs.
  */
-export function restoreKeys(originals: Keyed[], passed: readonly Keyed[]): readonly Keyed[] {
+export function restoreKeys(originals: Keyed[], handed: Keyed[], passed: readonly Keyed[]): readonly Keyed[] {
   if (!originals.some((message) => message[KEYS])) return passed;
   for (const message of passed) entryWords(message); // a copy would turn an array into fields
-  const owners = byPayload(originals, passed) ?? originals;
+  const movable = originals.every(({ [KEYS]: keys }) => keys?.debounce && !keys.idempotencyKey);
+  const owners = (movable && originalsOf(originals, handed, passed)) || originals;
   return passed.map((message, place) => ({ ...message, [KEYS]: owners[place][KEYS] }));
 }

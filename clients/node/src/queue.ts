@@ -145,13 +145,14 @@ export class Queue<T = unknown> {
   #adding<E>(messages: Keyed[], encode: (m: Keyed) => E, add: (entries: E[]) => Promise<string[]>): Promise<string[]> {
     const entries = messages.map(encode);
     if (!this.#middleware.length) return add(entries);
+    const handed = messages.map(copyForMiddleware);
     const wrapped = aroundAdding(this.#middleware, async (addition) => {
       if (addition.messages.length !== entries.length) {
         throw new TypeError("addMiddleware may change the fields of messages, but not their number");
       }
-      return add(restoreKeys(messages, addition.messages).map(encode));
+      return add(restoreKeys(messages, handed, addition.messages).map(encode));
     });
-    return wrapped({ stream: this.stream, messages: messages.map(copyForMiddleware) });
+    return wrapped({ stream: this.stream, messages: [...handed] });
   }
 
   async #addBatches(call: Call, entries: Entry[]): Promise<string[]> {

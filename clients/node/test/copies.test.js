@@ -13,16 +13,16 @@ const changing = (change) => async (addition, next) => {
   return next();
 };
 
-async function throughMiddleware(change) {
+async function throughMiddleware(change, job = index) {
   const fake = new FakeClient();
-  await index.addMany(new Queue(fake, "s", { addMiddleware: [changing(change)] }), [1, 2, 2, 3]);
+  await job.addMany(new Queue(fake, "s", { addMiddleware: [changing(change)] }), [1, 2, 2, 3]);
   return keys(fake);
 }
 
 test("copies: middleware reorders or rebuilds a batch", async () => {
-  for (const change of [(m) => m, (m) => ({ ...m, trace: "t" }), (m) => structuredClone(m)]) {
-    equal(await throughMiddleware((all) => all.map(change).reverse()), "3221");
-  }
+  equal(await throughMiddleware((all) => all.reverse()), "3221");
+  equal(await throughMiddleware((all) => all.map((m) => Object.assign(m, { trace: "t" })).reverse()), "3221");
+  equal(await throughMiddleware((all) => [all[0], all[0], all[2], all[3]]), "1223");
   equal(await throughMiddleware((all) => all.map((m) => ({ body: JSON.stringify(m) }))), "1223");
 });
 
@@ -39,12 +39,17 @@ test("copies: a repeated batch has the keys of its first attempt", async () => {
   equal(keys(fake).slice(-2), sent[0]);
 });
 
-test("copies: middleware reorders long payloads", async () => {
-  const fake = new FakeClient();
-  const mail = new Job("j").with({ unique: ({ id }) => id });
-  const queue = new Queue(fake, "s", { addMiddleware: [changing((all) => all.toReversed())] });
-  await mail.addMany(queue, [1, 2, 3].map((id) => ({ html: "ł".repeat(20000), id })));
-  equal(keys(fake), "321");
+// A batch that 0.8.0 or other middleware has added in part must get the same keys again.
+test("copies: keys that refuse a message stay in their places", async () => {
+  for (const job of [new Job("j").with({ unique: Number }), index.with({ idempotencyKey: Number })]) {
+    equal(await throughMiddleware((all) => all.reverse(), job), "1223");
+  }
+});
+
+test("copies: middleware translates payloads into each other", async () => {
+  const mirrored = (m) => ({ data: `${4 - Number(m.data)}` });
+  equal(await throughMiddleware((all) => all.map((m) => ({ ...m, ...mirrored(m) }))), "1223");
+  equal(await throughMiddleware((all) => all.map((m) => Object.assign(m, mirrored(m)))), "1223");
 });
 
 test("copies: middleware copies neighbours", async () => {

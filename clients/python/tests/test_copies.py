@@ -17,36 +17,40 @@ from streamd.testing import FakeClient
 
 index = Job("j", int, debounce=(int, 3600))
 
-CHANGES: dict[str, Callable[[Any], Any]] = {
-    "the same": lambda m: m,
-    "deep copy": copy.deepcopy,
-    "JSON": lambda m: json.loads(json.dumps(m)),
-    "new name": lambda m: {**m, "job": "other"},
-}
-
 
 def keys(fake: FakeClient) -> str:
     return "".join(job.unique.removeprefix("job:1:j:") for job in fake.added())
 
 
-def through_middleware(*changes: Callable[[Any], Any]) -> str:
+def through_middleware(*changes: Callable[[Any], Any], job: Job[int] = index) -> str:
     @contextmanager
     def middleware(change: Callable[[Any], Any], addition: Addition) -> Iterator[None]:
         addition.messages = change(addition.messages)
         yield
 
     fake = FakeClient()
-    index.add_many(Queue(fake, "s", add_middleware=[partial(middleware, change) for change in changes]), [1, 2, 3])
+    job.add_many(Queue(fake, "s", add_middleware=[partial(middleware, change) for change in changes]), [1, 2, 3])
     return keys(fake)
 
 
 class Keys(Case):
     def test_middleware_reorders(self) -> None:
-        def reordered(change: Callable[[Any], Any]) -> str:
-            return through_middleware(lambda messages: map(change, messages[::-1]))
+        self.assertEqual(through_middleware(reversed), "321")
+        self.assertEqual(through_middleware(lambda ms: [ms[0], ms[0], ms[2]]), "123")
 
-        for name, change in CHANGES.items():
-            self.assertEqual(reordered(change), "321", name)
+    def test_keys_that_refuse_stay_in_their_places(self) -> None:
+        """A batch that 0.8.0 or other middleware has added in part must get the same keys again."""
+        for job in Job("j", int, unique=int), Job("j", int, idempotency_key=int, debounce=(int, 3600)):
+            self.assertEqual(through_middleware(reversed, job=job), "123")
+
+    def test_middleware_translates_payloads_into_each_other(self) -> None:
+        def mirrored(ms: Any) -> Any:
+            for m in ms:
+                m["data"] = str(4 - int(m["data"]))
+            return ms
+
+        self.assertEqual(through_middleware(mirrored), "123")
+        self.assertEqual(through_middleware(copy.deepcopy, mirrored), "123")
 
     def test_middleware_rebuilds(self) -> None:
         self.assertEqual(through_middleware(lambda ms: json.loads(json.dumps(ms))), "123")

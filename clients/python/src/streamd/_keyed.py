@@ -1,8 +1,6 @@
 """Lets a message of a batch carry the keys of its job, and finds them again after middleware."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from ._values import Fields, entry_words
@@ -12,7 +10,7 @@ class Keyed(dict[str, Any]):
     """A message with options of `add`. A field for them would be signed or encrypted with the others."""
 
     def __init__(self, fields: Fields, options: Mapping[str, Any]) -> None:
-        super().__init__(fields)
+        super().__init__(copy_of(fields))
         self.options = options
 
 
@@ -20,28 +18,32 @@ def keys_of(fields: Fields) -> Mapping[str, Any]:
     return fields.options if isinstance(fields, Keyed) else {}
 
 
-def restore_keys(originals: Sequence[Fields], passed: Iterable[Fields]) -> Iterable[Fields]:
+def restore_keys(originals: Sequence[Fields], handed: Sequence[Fields], passed: Iterable[Fields]) -> Iterable[Fields]:
     """Gives the messages that middleware has passed on their keys back.
 
-    A key follows its payload. If any payload is new, a message may be built from another one, and
-    all keys stay in their places.
+    Only a key for debouncing follows a message that was moved. Others stay in their places, because
+    they refuse a message: if a repetition of the batch gave them to other messages, it would lose jobs.
     """
     if not any(map(keys_of, originals)):
         return passed
-    messages = list(map(copy_of, passed))
+    messages = list(passed)
     if len(messages) != len(originals):
         raise ValueError("a middleware must not add or remove jobs that have keys")
-    waiting: defaultdict[str | None, list[Fields]] = defaultdict(list)
-    for fields in reversed(originals):
-        waiting[_payload(fields)].append(fields)
-    with suppress(IndexError):
-        originals = [waiting[_payload(fields)].pop() for fields in messages]
+    if all(keys_of(fields).keys() == {"debounce"} for fields in originals):
+        originals = _originals_of(originals, handed, messages) or originals
     return [Keyed(fields, keys_of(original)) for fields, original in zip(messages, originals, strict=True)]
 
 
-def _payload(fields: Fields) -> str | None:
-    data = fields.get("data")
-    return data if isinstance(data, str) else None
+def _originals_of(originals: Sequence[Fields], handed: Sequence[Fields], passed: Sequence[Fields]) -> list[Fields]:
+    """Returns the original of each message, if these are the very copies, with their payloads."""
+    sources = dict(zip(map(id, handed), originals, strict=True))
+    found = []
+    for fields in passed:
+        original = sources.pop(id(fields), None)
+        if original is None or original.get("data") != fields.get("data"):
+            return []
+        found.append(original)
+    return found
 
 
 def copy_of(fields: Fields) -> dict[str, Any]:

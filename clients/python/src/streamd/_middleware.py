@@ -62,13 +62,14 @@ def around_adding(
     if not middleware:
         return send(messages)
     pairs = [(fields, copy_of(fields)) for fields in messages]  # a generator may reuse one dict
-    addition = Addition(stream, tuple(own for _, own in pairs))
+    handed = tuple(own for _, own in pairs)
+    addition = Addition(stream, handed)
     failure: BaseException = RuntimeError("a middleware has swallowed an exception, and nothing was added")
     with ExitStack() as stack:
         for function in middleware:
             stack.enter_context(_blocking(function(addition), function))
         try:
-            ids = send(restore_keys([fields for fields, _ in pairs], addition.messages))
+            ids = send(restore_keys([fields for fields, _ in pairs], handed, addition.messages))
         except BaseException as error:
             failure = error
             raise
