@@ -81,6 +81,8 @@ func reply(r *rig, name string, args ...string) string {
 		return "-" + err.Error()
 	}
 	s.W.Buf = nil
+	s.PriorCommand = s.LastCommand
+	s.LastCommand = spec.Name
 	spec.Local(&command.Ctx{Node: r.node, S: s, W: &s.W, Spec: spec, Args: words})
 	if len(s.W.Buf) == 0 {
 		return ""

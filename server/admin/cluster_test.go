@@ -210,24 +210,24 @@ func TestClusterEndpointTypes(t *testing.T) {
 	}
 }
 
-func TestSlotsListLeadersAsReplicasForNodeRedis(t *testing.T) {
-	for library, want := range map[string]int{
-		"node-redis": 3, "node-redis(bull)": 3, "ioredis": 1,
-		"node-redis 4.7.0": 3, "node-redis(bull) 5.9.0": 3, "node-redis 6.3.1": 3,
-		"node-redis 6.4.0": 3, "node-redis 6.4.0 READONLY": 3,
-		"ioredis 5.4.1": 1, "ioredis 5.4.1 READONLY": 3,
+func TestSlotsListLeadersAsReplicasForReadersOfReplicas(t *testing.T) {
+	for greeting, want := range map[string]int{
+		"CLIENT SETINFO LIB-NAME redis-py":                1,
+		"CLIENT SETINFO LIB-NAME go-redis(,go1.27)":       1,
+		"CLIENT SETINFO LIB-NAME redis-py; READONLY":      3,
+		"CLIENT SETINFO LIB-NAME node-redis(bull); PING":  3,
+		"CLIENT SETINFO LIB-NAME ioredis; PING":           3,
+		"CLIENT SETNAME ioredis-cluster(refresher); PING": 3,
+		"HELLO 3":                   3,
+		"CLIENT SETNAME shop":       3,
+		"CLIENT SETNAME shop; PING": 1,
 	} {
 		r := newClusterAdmin(t, threeNodes())
-		words := strings.Fields(library)
-		reply(r, "a", "CLIENT", "SETINFO", "LIB-NAME", words[0])
-		if len(words) > 1 {
-			reply(r, "a", "CLIENT", "SETINFO", "LIB-VER", words[1])
-		}
-		if len(words) > 2 {
-			reply(r, "a", "READONLY")
+		for words := range strings.SplitSeq(greeting, ";") {
+			reply(r, "a", strings.Fields(words)...)
 		}
 		if got := reply(r, "a", "CLUSTER", "SLOTS"); strings.Count(got, idA) != want {
-			t.Errorf("for %s: %s", library, got)
+			t.Errorf("after %s: %s", greeting, got)
 		}
 	}
 }
@@ -237,7 +237,9 @@ func TestSlotsListFollowers(t *testing.T) {
 	top := threeNodes()
 	top.Nodes[2].Health = facts.Online
 	top.Shards[1].Replicas[2].Loading = false
-	got := reply(newClusterAdmin(t, top), "a", "CLUSTER", "SLOTS")
+	r := newClusterAdmin(t, top)
+	reply(r, "a", "CLIENT", "SETINFO", "LIB-NAME", "redis-py")
+	got := reply(r, "a", "CLUSTER", "SLOTS")
 	if strings.Count(got, idA) != 1 || strings.Count(got, idB) != 2 || strings.Count(got, idC) != 3 {
 		t.Error(got)
 	}

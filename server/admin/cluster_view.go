@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -143,7 +142,7 @@ func slotRange(r facts.SlotRange) string {
 func clusterSlots(c *command.Ctx, t *session.Topology) {
 	ranges := 0
 	withLeaders := mayReadReplicas(c.S)
-	withFailed := !withLeaders && forgetsUnlisted(c.S) && lacksMajority(t)
+	withFailed := !c.S.ReadOnly && forgetsUnlisted(c.S) && lacksMajority(t)
 	at := c.W.Begin()
 	for _, r := range sortedRanges(t) {
 		nodes := serving(t, r.shard, withFailed, withLeaders)
@@ -174,22 +173,6 @@ func lacksMajority(t *session.Topology) bool {
 		}
 	}
 	return 2*failed >= len(t.Nodes)
-}
-
-// forgetsUnlisted reports whether a client is known to ask only the nodes of its last map. Another
-// client may be redis-py or node-redis, which wait for a listed node that is dead. Before 5.8,
-// ioredis names only its connection.
-func forgetsUnlisted(s *session.Session) bool {
-	library := cmp.Or(s.LibName, s.Name)
-	return strings.HasPrefix(library, "ioredis") || strings.HasPrefix(library, "go-redis")
-}
-
-// mayReadReplicas reports whether a client needs all working replicas in its map. The SCAN of a
-// READONLY connection covers all replicas of a node, so with more primaries it would repeat keys.
-// node-redis sends no READONLY before it asks, and gets away from a frozen leader only by a
-// replica's MOVED.
-func mayReadReplicas(s *session.Session) bool {
-	return s.ReadOnly || strings.HasPrefix(s.LibName, "node-redis")
 }
 
 // serving returns the nodes that clients of a shard may turn to, its leader first. Most clients give

@@ -66,6 +66,7 @@ func (ex *Executor) dispatch(c *call) Outcome {
 	if active := ex.activeDelays(c, cost); active != 0 && !away && ex.delayed(c, cost, active) {
 		return Again
 	}
+	s.PriorCommand = s.LastCommand
 	s.LastCommand, s.KeepsCaching, s.LastMS = spec.Name, spec.Traits.Has(command.KeepsCaching), ex.nowMS
 	s.Commands++
 	if s.Multi && !spec.Traits.Has(command.NeverQueued) {

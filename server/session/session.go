@@ -106,6 +106,7 @@ type Session struct {
 	// Owner: the executor, for each command.
 
 	LastCommand  string // full name, "xgroup|create"; "" none yet
+	PriorCommand string // the one before, while LastCommand runs
 	KeepsCaching bool   // the last command leaves CLIENT CACHING in force for the next
 	Commands     int64
 	LastWrite    uint64 // log index that holds this connection's last write (WAITAOF)

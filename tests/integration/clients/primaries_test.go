@@ -71,15 +71,16 @@ func TestClientsActOnAllPrimaries(t *testing.T) {
 	}
 }
 
-func TestNodeRedisLeavesADeadLeader(t *testing.T) {
+func TestNodeClientsLeaveAFailedLeader(t *testing.T) {
 	suite.VeryLong(t, "it waits for a failover")
 	t.Parallel()
 	node := kit.NeedNodeClients(t)
-	for _, library := range []string{"redis", "old-redis"} {
-		t.Run(library, func(t *testing.T) {
+	for _, client := range []string{"node-redis", "useReplicas", "nameless", "scaleReads"} {
+		t.Run(client, func(t *testing.T) {
 			nodes := threeLeaders(t)
 			host, port, _ := net.SplitHostPort(nodes[0].Addr)
-			kit.RunTool(t, "", node, "../node/deadleader.js", host, port, fmt.Sprint(nodes[1].Cmd.Process.Pid), library)
+			defer nodes[1].Kill()
+			kit.RunTool(t, "", node, "../node/deadleader.js", host, port, fmt.Sprint(nodes[1].Cmd.Process.Pid), client)
 		})
 	}
 }

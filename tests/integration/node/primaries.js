@@ -35,8 +35,9 @@ async function check(client, primaries, evalSha, callFunction) {
 }
 
 async function main() {
-  for (const scaleReads of ["master", "slave", "all"]) {
-    const client = new Redis.Cluster([node], { scaleReads, slotsRefreshTimeout: 60000 });
+  // Where every node leads, a read of "all" is redirected until it meets its leader.
+  for (const scaleReads of ["master", "all"]) {
+    const client = new Redis.Cluster([node], { scaleReads, slotsRefreshTimeout: 60000, maxRedirections: 100 });
     await client.ping();
     const primaries = client.nodes("master").map((primary) => (words) => primary.call(...words));
     await check(client, primaries, (sha, key) => client.evalsha(sha, 1, key), (key) => client.fcall("get", 1, key));
