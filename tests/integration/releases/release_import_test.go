@@ -9,9 +9,8 @@ import (
 	"github.com/streamd/streamd/tests/suite"
 )
 
-// TestImportBesideOldReading: a stream that only 0.8.0 cannot read does not pass for a damaged one,
-// which an import and a switch may leave out.
-func TestImportBesideOldReading(t *testing.T) {
+// sourceAndOldProgram starts a Redis 8.8, and returns it with the program of 0.8.0.
+func sourceAndOldProgram(t *testing.T) (*kit.Process, string) {
 	suite.Long(t, "it builds the program of a release")
 	t.Parallel()
 	redis := os.Getenv("NEW_REDIS")
@@ -19,7 +18,49 @@ func TestImportBesideOldReading(t *testing.T) {
 		suite.Missing(t, "NEW_REDIS does not name the program of Redis 8.8")
 	}
 	old := kit.Must[string](t)(kit.ReleasePrograms["0.8.0"]())
-	source := kit.StartSource(t, redis)
+	return kit.StartSource(t, redis), old
+}
+
+// besideOldNode starts a cluster in which only one follower still runs the old program.
+func besideOldNode(t *testing.T, old string) (leader, held *kit.Process) {
+	c := kit.StartNodes(t, old)
+	c.Whole()
+	held = c.Leader()
+	for _, p := range c.Nodes {
+		if p != held {
+			p.StopCleanly()
+			p.StartWith(kit.PlainBinary)
+			c.Replicated(1)
+		}
+	}
+	c.LeadElsewhere(held)
+	return c.Leader(), held
+}
+
+// TestNoSwitchToAPartOfAStream: the old node takes the first parts of the stream, and would not
+// read the last.
+func TestNoSwitchToAPartOfAStream(t *testing.T) {
+	source, old := sourceAndOldProgram(t)
+	from := source.Client()
+	for range 300 {
+		from.Do("XADD", "s", "*", "f", strings.Repeat("x", 20000))
+	}
+	from.Do("XADD", "s", "*", "f", strings.Repeat("x", 16378))
+	from.Do("XADD", "s", "*", "f", "v")
+	leader, _ := besideOldNode(t, old)
+	leader.Client().Want("+OK", source.ReplicaOf()...)
+	leader.Eventually("master_link_status:up", "INFO", "replication")
+	code, out := kit.RunStreamd(t, "import", "--switch", source.Addr, "--to", leader.Addr)
+	if code != 1 || !strings.Contains(out, "--accept-skipped") {
+		t.Errorf("exit code %d\n%s", code, out)
+	}
+	from.Want("+OK", "SET", "still", "served")
+}
+
+// TestImportBesideOldReading: a stream that only 0.8.0 cannot read does not pass for a damaged one,
+// which an import and a switch may leave out.
+func TestImportBesideOldReading(t *testing.T) {
+	source, old := sourceAndOldProgram(t)
 	from := source.Client()
 	for range 2 { // so that it travels in parts
 		from.Do("XADD", "s", "*", "f", strings.Repeat("x", 2097146))
@@ -34,18 +75,7 @@ func TestImportBesideOldReading(t *testing.T) {
 	}
 	incomplete(source.Addr, "--to", kit.StartTCP(t, old).Addr)
 
-	c := kit.StartNodes(t, old)
-	c.Whole()
-	held := c.Leader()
-	for _, p := range c.Nodes {
-		if p != held {
-			p.StopCleanly()
-			p.StartWith(kit.PlainBinary)
-			c.Replicated(1)
-		}
-	}
-	c.LeadElsewhere(held)
-	leader := c.Leader()
+	leader, held := besideOldNode(t, old)
 	incomplete(source.Addr, "--to", leader.Addr)
 
 	leader.Client().Want("+OK", source.ReplicaOf()...)
