@@ -77,6 +77,8 @@ func TestRewriteOfANodeDropsStalePassword(t *testing.T) {
 	p := kit.StartFromFile(t, kit.Binary,
 		"requirepass old\ncluster-enabled yes\ncluster-insecure-peers yes\ncluster-port "+port, "--cluster-bootstrap", "yes")
 	c := needsPassword(t, p, "old")
+	// Until a node serves, a change of a user counts as one that it has missed, and closes its clients.
+	kit.Until(t, "the node serves", func() bool { return c.Do("SET", "k", "v").String() == "+OK" })
 	kit.Until(t, "the password is changed", func() bool {
 		return c.Do("ACL", "SETUSER", "default", "resetpass", ">new").String() == "+OK"
 	})

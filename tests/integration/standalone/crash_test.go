@@ -37,7 +37,8 @@ func killUnderLoad(t *testing.T, policy string, kills int) {
 	}
 	for kill := 0; kill < kills || !enough() && kill < 10*kills; kill++ { // on a slow machine little happens between two kills
 		wait := l.run()
-		time.Sleep(time.Duration(50+rnd.IntN(400)) * time.Millisecond) // the load runs; the kill falls anywhere
+		stretch := 1 + kill/kills                                                // a claim follows many synced acknowledgements
+		time.Sleep(time.Duration(stretch*(50+rnd.IntN(400))) * time.Millisecond) // the load runs; the kill falls anywhere
 		p.Restart()
 		wait()
 		c := p.Client()
